@@ -1,5 +1,4 @@
 import timers from "node:timers";
-import { promisify } from "node:util";
 
 /** A handle to a scheduled callback. Cancelling twice, or after the callback ran, has no effect. */
 export interface Timer {
@@ -77,16 +76,8 @@ export function nextPoll(clock: Pick<Clock, "afterPoll">): Promise<void> {
   return new Promise((resolve) => clock.afterPoll(resolve));
 }
 
-/** Node's own `setImmediate`. The simulator's guard replaces the global one, and Jest's jsdom environment removes it. */
+/** Node's own `setImmediate`. The simulator's guard replaces the global one. */
 const systemSetImmediate = timers.setImmediate;
-
-/**
- * Whether a test runner's fake timers are on. Those of Vitest, Jest and Sinon give `setTimeout` a
- * `clock`. Those of `node:test` lack the real function's variant for `promisify()`.
- */
-export function areTimersFake(): boolean {
-  return "clock" in setTimeout || !(promisify.custom in timers.setTimeout);
-}
 
 /**
  * Resolves after one real event loop tick, by which time all pending promise callbacks have run.
@@ -155,7 +146,6 @@ export class SystemClock implements Clock {
   }
 
   afterPoll(callback: () => void): void {
-    if (typeof setImmediate === "function") setImmediate(callback);
-    else systemSetImmediate(callback);
+    setImmediate(callback);
   }
 }

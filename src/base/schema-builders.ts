@@ -3,12 +3,17 @@ import * as z from "zod";
 import { nearestName } from "./nearest-name.ts";
 import { unknownName } from "./unknown-name.ts";
 
-/** An input object. A misspelled property is an error that suggests a similar one, or else lists the valid ones. */
-export function input<Shape extends z.ZodRawShape>(shape: Shape) {
+/**
+ * An input object. A misspelled property is an error that suggests a similar one, or else lists the valid ones.
+ * `synonyms` gives the suggestion for a name that is wrong but not misspelled.
+ */
+export function input<Shape extends z.ZodRawShape>(
+  shape: Shape,
+  synonyms?: ReadonlyMap<string, string>,
+) {
   const names = Object.keys(shape);
   const hintFor = (key = ""): string => {
-    // Kafka and kafkajs say "ssl" for TLS, and by its spelling "sasl" would be nearest.
-    const nearest = key === "ssl" && names.includes("tls") ? "tls" : nearestName(key, names);
+    const nearest = synonyms?.get(key) ?? nearestName(key, names);
     if (nearest !== null) return `did you mean ${JSON.stringify(nearest)}?`;
     return names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
   };

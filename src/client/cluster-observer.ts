@@ -34,7 +34,7 @@ import {
   type TopicRecord,
 } from "./topic-read.ts";
 import { type BrokerResponse, type LedPartition, TopicSurvey } from "./topic-survey.ts";
-import { parse } from "./validate.ts";
+import { parse, TLS_SYNONYMS } from "./validate.ts";
 import { Deadline, Pending, within } from "./wait.ts";
 
 const REQUEST_TIMEOUT_MS = 5_000;
@@ -48,35 +48,38 @@ const pem = z.custom<string | Buffer>(
     error: "expected PEM text, as a string or a Buffer",
   },
 );
-const OPTIONS = input({
-  brokers: z.array(z.string().transform(addressOf)).min(1, "expected at least one HOST:PORT"),
-  tls: input({
-    ca: z.union([pem, z.array(pem)]).optional(),
-    cert: pem.optional(),
-    key: pem.optional(),
-    rejectUnauthorized: z.boolean().optional(),
-    acceptsAnyHost: z.boolean().optional(),
-  }).optional(),
-  sasl: variants(
-    "mechanism",
-    [...PASSWORD_MECHANISMS, "oauthbearer"],
-    [
-      input({
-        mechanism: oneOf("mechanism", PASSWORD_MECHANISMS),
-        username: z.string(),
-        password: z.string(),
-      }),
-      input({
-        mechanism: z.literal("oauthbearer"),
-        url: z.url(),
-        clientId: z.string(),
-        clientSecret: z.string(),
-        scope: z.string().optional(),
-      }),
-    ],
-  ).optional(),
-  timeoutMs: z.int().min(0).optional(),
-});
+const OPTIONS = input(
+  {
+    brokers: z.array(z.string().transform(addressOf)).min(1, "expected at least one HOST:PORT"),
+    tls: input({
+      ca: z.union([pem, z.array(pem)]).optional(),
+      cert: pem.optional(),
+      key: pem.optional(),
+      rejectUnauthorized: z.boolean().optional(),
+      acceptsAnyHost: z.boolean().optional(),
+    }).optional(),
+    sasl: variants(
+      "mechanism",
+      [...PASSWORD_MECHANISMS, "oauthbearer"],
+      [
+        input({
+          mechanism: oneOf("mechanism", PASSWORD_MECHANISMS),
+          username: z.string(),
+          password: z.string(),
+        }),
+        input({
+          mechanism: z.literal("oauthbearer"),
+          url: z.url(),
+          clientId: z.string(),
+          clientSecret: z.string(),
+          scope: z.string().optional(),
+        }),
+      ],
+    ).optional(),
+    timeoutMs: z.int().min(0).optional(),
+  },
+  TLS_SYNONYMS,
+);
 
 /** Reads the state of any Kafka cluster, also while brokers fail. `ObservedCluster` documents the methods. */
 export class ClusterObserver {

@@ -4,6 +4,9 @@ import { toDotPath } from "zod/v4/core";
 import { firstFew } from "../base/first-few.ts";
 import { ClusterError } from "./errors.ts";
 
+/** Kafka and kafkajs say "ssl" for TLS, and by its spelling "sasl" would be nearest. */
+export const TLS_SYNONYMS: ReadonlyMap<string, string> = new Map([["ssl", "tls"]]);
+
 /** Validates a value. Throws ClusterError with the code INVALID_ARGUMENT, and names `subject`. */
 export function parse<T>(subject: string, schema: z.ZodType<T>, value: unknown): T {
   const result = schema.safeParse(value, { error: limitOf });

@@ -123,7 +123,10 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
     files:
       /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|client\/|kit\/(wire|control|targets)\/|run\/|cli\/doctor\/)/,
   },
-  { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
+  {
+    module: /^(node:)?(timers|timers\/promises)$/,
+    files: /^src\/(base\/clock|kit\/control\/client\/sender)\.ts$/,
+  },
   {
     module: /^(node:)?zlib$/,
     files:

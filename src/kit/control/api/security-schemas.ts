@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { input, oneOf } from "../../../base/schema-builders.ts";
 import { ACL_OPERATIONS, SASL_MECHANISMS, SUPERVISOR_USER } from "./security-names.ts";
+import { TLS_SYNONYMS } from "../../../client/validate.ts";
 
 const name = z.string().min(1);
 const mechanism = oneOf("mechanism", SASL_MECHANISMS);
@@ -33,18 +34,21 @@ export const acl = input({
   "missing resource; set topic, group, transactionalId or cluster",
 );
 
-export const securityOptions = input({
-  tls: z.literal([true, false, "mutual"], 'must be true, false or "mutual"').optional(),
-  sasl: mechanism.optional(),
-  users: z
-    .union(
-      [z.array(userName), z.record(userName, password)],
-      "must be a list of user names, or passwords by user name",
-    )
-    .refine((users) => Object.keys(users).length > 0, "must have at least one user")
-    .optional(),
-  acls: z.array(acl).optional(),
-}).refine(
+export const securityOptions = input(
+  {
+    tls: z.literal([true, false, "mutual"], 'must be true, false or "mutual"').optional(),
+    sasl: mechanism.optional(),
+    users: z
+      .union(
+        [z.array(userName), z.record(userName, password)],
+        "must be a list of user names, or passwords by user name",
+      )
+      .refine((users) => Object.keys(users).length > 0, "must have at least one user")
+      .optional(),
+    acls: z.array(acl).optional(),
+  },
+  TLS_SYNONYMS,
+).refine(
   ({ tls, sasl, users, acls }) =>
     (users ?? acls) === undefined || sasl !== undefined || tls === "mutual",
   'users and acls need clients that authenticate; set sasl, or set tls to "mutual"',

@@ -1,4 +1,6 @@
-import { areTimersFake, delay, nextPoll, SystemClock } from "../../../base/clock.ts";
+import timers from "node:timers";
+import { promisify } from "node:util";
+import { delay, eventLoopTick, nextPoll, SystemClock } from "../../../base/clock.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { newId } from "../../../client/record-ids.ts";
 
@@ -39,7 +41,7 @@ export class Sender {
       const waitMs = Math.max(0, nextSendMs - clock.nowMs());
       nextSendMs = clock.nowMs() + waitMs + intervalMs;
       // Always yield to the event loop, or a send that fails at once would starve it. A timer takes at least 1 ms.
-      await (waitMs < 1 ? nextPoll(clock) : delay(clock, waitMs));
+      await (waitMs < 1 ? nextTick() : delay(clock, waitMs));
       if (this.hasEnded()) return;
       void this.#send();
       if (this.countInFlight() === concurrency)
@@ -111,4 +113,17 @@ function describeError(error: unknown, depth = 0): string {
   const causes = cause === undefined ? "" : describeError(cause, depth + 1);
   if (error.message === "") return causes;
   return error.message.includes(causes) ? error.message : `${error.message} Caused by: ${causes}`;
+}
+
+/** Yields to the event loop. Jest's jsdom environment removes the global `setImmediate`. */
+function nextTick(): Promise<void> {
+  return typeof setImmediate === "function" ? nextPoll(clock) : eventLoopTick();
+}
+
+/**
+ * Whether a test runner's fake timers are on. Those of Vitest, Jest and Sinon give `setTimeout` a
+ * `clock`. Those of `node:test` lack the real function's variant for `promisify()`.
+ */
+function areTimersFake(): boolean {
+  return "clock" in setTimeout || !(promisify.custom in timers.setTimeout);
 }
