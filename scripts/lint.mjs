@@ -1,0 +1,29 @@
+// Lints the given paths, or everything, and checks the types of the source (decision 0018).
+// Of the compiler's errors outside src, only those about an import count: tests need no types.
+import { spawnSync } from "node:child_process";
+
+/** The codes for a module that cannot be found, and for a name that a module does not export. */
+const IMPORT_ERROR = /\(TS(1192|2305|2307|2459|2460|2613|2614|2724|2834|2835|2882)\)/;
+const COMPILER_ERROR = /\(TS\d+\)/;
+
+const options = ["--type-check", "--report-unused-disable-directives", "--format", "json"];
+const { stdout, error } = spawnSync("oxlint", [...options, ...process.argv.slice(2)], {
+  encoding: "utf8",
+  stdio: ["ignore", "pipe", "inherit"],
+  maxBuffer: Infinity,
+});
+if (error !== undefined) throw error;
+// Instead of a report, oxlint prints why it could not run.
+if (!stdout.startsWith("{")) throw new Error(stdout);
+
+const { diagnostics, number_of_files: fileCount } = JSON.parse(stdout);
+const problems = diagnostics.filter(
+  ({ filename, code = "" }) =>
+    filename.startsWith("src/") || !COMPILER_ERROR.test(code) || IMPORT_ERROR.test(code),
+);
+for (const { filename, labels, message, code = "" } of problems) {
+  const { line = 1, column = 1 } = labels[0]?.span ?? {};
+  console.error(`${filename}:${line}:${column}: ${message} ${code}`);
+}
+console.log(`Found ${problems.length} problems in ${fileCount} files.`);
+if (problems.length > 0) process.exitCode = 1;
