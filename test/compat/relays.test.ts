@@ -30,9 +30,8 @@ test.each(["4.3.1", "3.9.1"])(
       await commitTransaction(kafka);
 
       // The leader is also the active controller, so it is replaced only if Raft cannot bypass the relays.
-      const { leaderId } = await retryUntilSuccess(() =>
-        clientOf(nodes[0]!).withAnyBroker(readQuorum),
-      );
+      const quorum = await retryUntilSuccess(() => clientOf(nodes[0]!).withAnyBroker(readQuorum));
+      const { leaderId } = quorum!;
       const followerIds = NODE_IDS.filter((id) => id !== leaderId);
       await createTopic(kafka, "orders", [[leaderId, ...followerIds]]);
       const producer = kafka.producer();
