@@ -1,5 +1,5 @@
 /** The outline of an IPv6 address, which tells `::1:9092` from `db:5432:5432` and from `2001:db8::1`, which has no port. */
-const IPV6 = /^(?=.*::|(?:[^:]*:){7})[\da-f:.]*(?:[\da-f]|::)(?:%.+)?$/i;
+const IPV6 = /^(?=.*::|(?:[^:]*:){7}|(?:[^:]*:){6}\d+\.)[\da-f:.]*(?:[\da-f]|::)(?:%.+)?$/i;
 
 /** The address of a TCP listener. */
 export interface Address {

@@ -1,4 +1,4 @@
-// The public types of the faults that table.ts defines. They cannot derive from its schemas, because users do not
+// The public types of the faults that ../table.ts defines. They cannot derive from its schemas, because users do not
 // have zod. A fault has the same name in plans, the control API, the CLI, the timeline and reports.
 import type { TargetInfo } from "../../timeline/source.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";

@@ -44,7 +44,12 @@ export function parseFaultRules(text: string): readonly FaultRule[] {
 export function parseFaultRule(value: unknown, where: string): FaultRule {
   const { data, error } = fileRule.safeParse(value);
   if (error) {
-    throw new FaultRuleError(error.issues.map((issue) => describeIssue(issue, value, where))[0]);
+    // A misspelled key is the cause of a missing one.
+    const unknown = error.issues.filter(({ code }) => code === "unrecognized_keys");
+    const [problem] = [...unknown, ...error.issues].map((issue) =>
+      describeIssue(issue, value, where),
+    );
+    throw new FaultRuleError(problem);
   }
   if (data.sticky === true && data.times !== undefined) {
     throw new FaultRuleError(

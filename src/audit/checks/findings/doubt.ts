@@ -4,7 +4,7 @@ import type { Coded } from "../results/cause.ts";
 import type { DeliveryDoubt } from "../inputs/deliveries.ts";
 import type { LivenessDoubt } from "../results/liveness.ts";
 
-/** A question that the checks could not decide, and that prevents a pass. src/audit/report/findings/doubts.ts has the message for each code. */
+/** A question that the checks could not decide, and that prevents a pass. report/findings/doubts.ts has the message for each code. */
 export type CodedDoubt =
   | LivenessDoubt
   | DeliveryDoubt

@@ -4,7 +4,7 @@ import type { RequestLogEntry } from "../../../intercept/supervised/request-log.
 import type { IrregularVariant } from "../../../timeline/variants.ts";
 
 /**
- * How a wait has ended. README.md in this folder has a table of the states. `isIdle` means that the wait has timed out, but
+ * How a wait has ended. ../liveness/README.md has a table of the states. `isIdle` means that the wait has timed out, but
  * no work is known to be stuck. The `stalls` of an `overdue` wait are reported only if its inputs arrive later. If they
  * never arrive, they are reported as missing.
  */

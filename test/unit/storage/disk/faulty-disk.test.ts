@@ -242,6 +242,7 @@ describe("parseFaultRules", () => {
       '[{"fault":{"kind":"delay"}}]',
       /^rule 1: fault: ms is missing, must be an integer of at least 0/,
     ],
+    ['[{"faults":{"kind":"error"}}]', /unknown property "faults"/],
     [
       '[{"fault":{"kind":"error"},"opration":"x"}]',
       /unknown property "opration"; valid properties are name, at/,
