@@ -173,7 +173,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
         suite("rehearsal", 17, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
         score("sample", 4, "batch-job upsert/correct offset-gap-looks-stale/buggy --parallel 2"),
         field("relays", 2),
-        suite("console-pages", 2, {
+        suite("console-pages", 4, {
           files: testFilesIn("test/e2e/console-pages", [CONSOLE_TOUR]),
           needs: ["chromium"],
         }),

@@ -81,7 +81,7 @@ describe("holdfast console with Apache Kafka", () => {
   test.skipIf(!hasBrowser)(
     "shows the cluster, records and a KIP-848 group in Chromium",
     async () => {
-      const topic = "browsed";
+      const topic = "viewed";
       const group = "browsing";
       await createTopic(api, topic, 1);
       const { page, problems } = await openUrl(api.url);
@@ -93,11 +93,11 @@ describe("holdfast console with Apache Kafka", () => {
       await user.checksAccessibility();
 
       await user.visit("Topics", topic);
-      await user.sees(user.rows("Partitions"), "browsed-0 Healthy");
+      await user.sees(user.rows("Partitions"), "viewed-0 Healthy");
       await user.submit("Produce a record", { Value: "a teapot" });
       await user.follow("Records");
       await user.sees(user.rows("Records"), "a teapot");
-      await user.visit("Topics", topic, "browsed-0");
+      await user.visit("Topics", topic, "viewed-0");
       await user.sees(user.tile("ISR"), "1, 2, 3");
       await user.sees(user.tile("High watermark"), /^1$/);
       // Kafka does not report what it has fsynced.
@@ -109,10 +109,10 @@ describe("holdfast console with Apache Kafka", () => {
       const tools = new KafkaTools(nodes[0]!);
       const consumer = tools.start("kafka-console-consumer", [...args, ...protocol], folder);
       await user.visit("Groups");
-      await user.sees(user.rows("Groups"), /browsing Stable browsed consumer \d 1 0/);
+      await user.sees(user.rows("Groups"), /browsing Stable viewed consumer \d 1 0/);
       await user.follow(group);
-      await user.sees(user.rows("Members"), /browsed \[0\] browsed \[0\] \d+ consumer/);
-      await user.sees(user.rows("Partitions"), /^browsed-0 \S+ 1 1 0$/);
+      await user.sees(user.rows("Members"), /viewed \[0\] viewed \[0\] \d+ consumer/);
+      await user.sees(user.rows("Partitions"), /^viewed-0 \S+ 1 1 0$/);
       await user.checksAccessibility();
       await consumer.stop();
 
