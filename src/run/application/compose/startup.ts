@@ -45,7 +45,7 @@ export class Startup {
     this.#dependencies = dependencies;
   }
 
-  /** What has happened to each optional service that the others have stopped waiting for, such as "exited with code 1". */
+  /** The failure of each optional service that the others have stopped waiting for, such as "exited with code 1". */
   get skipped(): ReadonlyMap<string, string> {
     return this.#skipped;
   }
