@@ -41,14 +41,19 @@ describe("the sources", () => {
     expect(scripts[`${name}:fixed`]).toBe(scripts[name]!.replace("broken", "fixed"));
   });
 
-  test.each(PITFALLS)("the guide has the command of %s, and its whole fix", async (name) => {
+  test.each(PITFALLS)("the twin of %s differs in one line, which the guide names", async (name) => {
     const { stdout } = await runProgram("sh", ["-c", `diff examples/pitfalls/${name}/[bf]*.*`]);
     const changes = stdout.split("\n").filter((line) => /^[<>]/.test(line));
     expect(changes.length).toBeOneOf([1, 2]);
-    for (const change of changes) {
-      expect(guide).toContain(change.replace(/^< /, "\n-").replace(/^> /, "\n+"));
-    }
-    expect(guide).toContain(`$ ${scripts[name]}\n`);
+    const item = guide.split("\n- ").find((each) => each.includes(`(\`${name}\`:`))!;
+    const fix = /The\s+twin\s+has\s+`([^`]+)`/.exec(item)![1]!;
+    expect(changes.find((line) => line.startsWith(">"))).toContain(fix);
+    const guarantee = /--guarantee [\w-]+/;
+    expect(guarantee.exec(item)?.[0]).toBe(guarantee.exec(scripts[name]!)?.[0]);
+  });
+
+  test("the command that the guide prints is a script", () => {
+    expect(guide.match(/(?<=^\$ ).*/gm)).toEqual([scripts["acks-1"]]);
   });
 });
 
