@@ -1,4 +1,4 @@
-// npm run generate: writes docs/reference/api.md from the doc comments of the public API.
+// npm run generate: writes docs/reference/api.md from the doc comments of the names that stability.md lists.
 // With --check it writes nothing, and fails if the page is out of date.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,17 +10,23 @@ const HEADER = `# API reference
 
 <!-- Generated from the doc comments by \`npm run generate\`. Do not edit. -->
 
-Everything that \`holdfast-kafka\` exports. For an introduction, see [the testing guide](../testing/clusters.md).
-Only [some names are stable](stability.md#node).
+These are the [stable names](stability.md#node) of \`holdfast-kafka\`. Your editor shows the others, from the package's type declarations.
+For an introduction, see [the guide to kill tests](../testing/clusters.md).
 
 `;
 
-/** The sections and headings that only repeat a signature. */
-const REDUNDANT_SECTION =
-  /^#+ (Parameters|Returns|Overrides|Inherited from)\n\n([^#*\n].*\n+)*|^#+ Get Signature\n\n/gm;
+/** The sections, headings and rules that only repeat a signature or a heading. */
+const REDUNDANT =
+  /^#+ (Parameters|Type Parameters|Returns|Overrides|Inherited from|Extends|Extended by)\n\n([^#*\n].*\n+)*|^(#+ (Get Signature|Example|Constructors|Accessors|Methods|Properties)|\*\*\*)\n\n/gm;
 
-const markdown = await render();
-const page = `${HEADER}${markdown.replaceAll(REDUNDANT_SECTION, "").trimEnd()}\n`;
+/** The code block of a signature, which directly follows its heading. A type keeps its block. */
+const SIGNATURE = /(?<=^#+ .*\n\n)```ts\n(?!type )([^]*?);?\n```/gm;
+
+const markdown = (await render())
+  .replaceAll(REDUNDANT, "")
+  .replaceAll(SIGNATURE, (_, code) => `\`${oneLineOf(code)}\``)
+  .replaceAll(/^##### /gm, "#### ");
+const page = `${HEADER}${markdown.trimEnd()}\n`;
 if (!process.argv.includes("--check")) {
   writeFileSync(PAGE, page);
 } else if (readFileSync(PAGE, "utf8") !== page) {
@@ -42,7 +48,6 @@ async function render() {
       router: "module",
       disableSources: true,
       excludeExternals: true,
-      groupOrder: ["Functions", "Classes", "Interfaces", "Type Aliases", "*"],
       sort: ["source-order"],
       hidePageHeader: true,
       hidePageTitle: true,
@@ -57,7 +62,7 @@ async function render() {
     });
     const project = await application.convert();
     if (project === undefined) throw new Error("TypeDoc failed; see its errors above");
-    moveToFirstSection(project, "Starting a cluster", ["startCluster", "ClusterOptions"]);
+    keepOnly(project, stableNames());
     await application.generateOutputs(project);
     return (
       readFileSync(join(out, "README.md"), "utf8")
@@ -70,12 +75,50 @@ async function render() {
   }
 }
 
-/** Takes the named exports out of the sections of their kinds, and begins the page with them. */
-function moveToFirstSection(project, title, names) {
-  const first = new ReflectionGroup(title, project);
-  first.children = names.map((name) => project.getChildByName(name));
-  for (const group of project.groups) {
-    group.children = group.children.filter((child) => !first.children.includes(child));
+function oneLineOf(code) {
+  return code
+    .replaceAll(/\s+/g, " ")
+    .replaceAll("( ", "(")
+    .replaceAll(" )", ")")
+    .replaceAll("; }", " }");
+}
+
+/** Returns the rows of the table of stable names. The kind of a row is a section's title, or a class in code font. */
+function stableNames() {
+  const [, section] = readFileSync("docs/reference/stability.md", "utf8").split(/^### /m);
+  const namesIn = (text) => [...text.matchAll(/`(\w+)`/g)].map(([, name]) => name);
+  return [...section.matchAll(/^\| (.+?) \| (`.+) \|$/gm)].map(([, kind, names]) => ({
+    kind,
+    owner: namesIn(kind)[0],
+    names: namesIn(names),
+  }));
+}
+
+/** Removes every export and class member that the rows do not name, and gives the page the rows' sections. */
+function keepOnly(project, rows) {
+  const sections = new Map();
+  const kept = new Set();
+  for (const { kind, owner, names } of rows) {
+    const parent = owner === undefined ? project : childOf(project, owner);
+    const children = names.map((name) => childOf(parent, name));
+    const [title, exports] = owner === undefined ? [kind, children] : ["Classes", [parent]];
+    sections.set(title, [...new Set([...(sections.get(title) ?? []), ...exports])]);
+    for (const each of [...exports, ...children]) kept.add(each);
   }
-  project.groups.unshift(first);
+  for (const parent of [...sections.get("Classes"), project]) {
+    const others = parent.children.filter((each) => !kept.has(each));
+    for (const each of others) project.removeReflection(each);
+    for (const group of parent.groups)
+      group.children = group.children.filter((each) => kept.has(each));
+  }
+  project.groups = [...sections].map(([title, children]) =>
+    Object.assign(new ReflectionGroup(title, project), { children }),
+  );
+}
+
+function childOf(parent, name) {
+  const child = parent.getChildByName([name]);
+  if (child === undefined)
+    throw new Error(`stability.md lists ${name}, which ${parent.name} lacks`);
+  return child;
 }

@@ -21,7 +21,7 @@ export type NodeRole = "broker" | "controller";
  */
 export type ClusterProfile = "durable" | "kafka";
 
-/** The options of one node in {@link ClusterSpec.nodes}. */
+/** The options of one node in the cluster's option `nodes`. */
 export interface NodeOptions {
   /** The node id. Default: the node's position in the list, starting at 1. */
   readonly id?: number | undefined;
@@ -30,7 +30,7 @@ export interface NodeOptions {
   /** The node's `broker.rack`. */
   readonly rack?: string | undefined;
   /**
-   * Broker configs for this node only. They override {@link ClusterSpec.config}. Only here can
+   * Broker configs for this node only. They override the cluster's option `config`. Only here can
    * `log.dirs` and `metadata.log.dir` be set; relative paths start at the node's own directory.
    */
   readonly config?: Config | undefined;

@@ -207,7 +207,7 @@ export class Cluster {
    * reach its leader leaves the ISR only after `replica.lag.time.max.ms`.
    *
    * Only the active controller changes an ISR, and by default every node is in its quorum. To kill two of three
-   * brokers, give them only the role `"broker"` in {@link ClusterSpec.nodes}, and add a node with the role `"controller"`.
+   * brokers, give them only the role `"broker"` in the cluster's option `nodes`, and add a node with the role `"controller"`.
    *
    * @example await cluster.waitForIsr("orders", 0, { size: 1 });
    */
