@@ -15,7 +15,7 @@ import { follow } from "./follow.ts";
 
 const blocks = codeBlocksOf("README.md");
 const blocksIn = (name: string) => blocks.filter(({ language }) => language === name);
-const [start, kill, powerLoss, fail, pack] = blocksIn("sh");
+const [start, pack, kill, powerLoss, fail] = blocksIn("sh");
 const [killOutput, powerLossOutput, failOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
@@ -40,7 +40,7 @@ afterAll(() => rm(checkout, { recursive: true, force: true }));
 
 test("the README has no other commands than those below", () => {
   const languages = blocks.map(({ language }) => language).join(" ");
-  expect(languages).toBe("sh sh text sh text js sh text sh");
+  expect(languages).toBe("sh sh sh text sh text js sh text");
   expect(otherCommands).toEqual([]);
 });
 
