@@ -10,23 +10,23 @@ interface KafkaSwitch {
 /**
  * Everything that a node does differently in the `kafka` profile. Each switch is named after Kafka's
  * behavior, and a search for the name finds the code. They are all on or all off: no other
- * combination is tested. The table in docs/reference/targets.md is generated from this one.
+ * combination is tested. Their rows in docs/reference/differences.md are generated from this table.
  */
 export const KAFKA_SWITCHES = {
   // Failure detection
   awaitsSessionExpiry: {
     situation: "A broker crashes",
-    off: "It is fenced immediately",
+    off: "It is fenced immediately, and writes resume in about a second",
     on: "It is fenced when its session expires, by default after up to 9 seconds",
   },
   rejectsEarlyRegistration: {
     situation: "A crashed broker restarts",
-    off: "It registers immediately",
-    on: "It waits until its old session has expired",
+    off: "It registers immediately if it has the same log directory",
+    on: "It is rejected until its old session has expired",
   },
   hidesFencedBrokers: {
     situation: "A broker has just been fenced",
-    off: "Metadata responses list it for 5 more seconds",
+    off: "Metadata responses list it for 5 more seconds, which speeds up failover in librdkafka",
     on: "Metadata responses leave it out",
   },
   namesRandomController: {
@@ -36,8 +36,8 @@ export const KAFKA_SWITCHES = {
   },
   ignoresReachability: {
     situation: "A broker sends heartbeats, but other nodes cannot connect to it",
-    off: "It is fenced",
-    on: "It stays in service",
+    off: "It is fenced if the active controller reaches most unfenced brokers on the remaining nodes (at least one)",
+    on: "It stays the leader of its partitions",
   },
   alwaysAwaitsFetchTimeout: {
     situation: "The active controller crashes",
@@ -46,7 +46,7 @@ export const KAFKA_SWITCHES = {
   },
   ignoresDiskStalls: {
     situation: "The disk of a leader or of the active controller stalls",
-    off: "Another node takes over",
+    off: "Another node takes over. A partition's leadership moves after 3 seconds, or at session expiry if a write blocks the process",
     on: "It keeps its role",
   },
   keepsStaleLeaders: {
@@ -56,8 +56,8 @@ export const KAFKA_SWITCHES = {
   },
   leadsWithoutLease: {
     situation: "A leader is paused or isolated",
-    off: "It acknowledges until its lease expires",
-    on: "It acknowledges `acks=1` writes until it learns of its successor",
+    off: "It stops acknowledging, even with `acks=1`, when its connection to the controller breaks, and at the latest 2 seconds before its session expires (its lease). So acknowledgements also wait while a crashed active controller is replaced",
+    on: "It acknowledges `acks=1` writes until it learns of its successor, so it can lose more records",
   },
   servesStaleCoordinatorReads: {
     situation: "A coordinator has moved, and does not know it yet",
@@ -68,7 +68,7 @@ export const KAFKA_SWITCHES = {
   // Elections and reassignments
   electsLastKnownLeader: {
     situation: "All replicas crash",
-    off: "The most complete log of the last `min.insync.replicas` in sync is elected",
+    off: "The most complete log of the last `min.insync.replicas` in sync is elected. Without unclean election, the partition stays offline until all of them are back",
     on: "The last leader is elected, whatever it has lost",
   },
   skipsRecoveryWait: {
@@ -93,19 +93,19 @@ export const KAFKA_SWITCHES = {
   },
   reassignsBelowMinIsr: {
     situation: "A reassignment completes or is cancelled",
-    off: "`min.insync.replicas` copies must remain",
-    on: "One copy must remain",
+    off: "Completion waits, and a cancellation fails with `INVALID_REPLICA_ASSIGNMENT`, until `min.insync.replicas` copies remain",
+    on: "Committed records can be left with one copy",
   },
 
   // Replication and storage
   waitsForFetch: {
     situation: "A follower is slow or paused",
-    off: "The leader keeps sending, so records survive its crash if they arrive before the failover",
+    off: "The leader keeps sending, so `acks=1` records survive its crash if they arrive before the failover",
     on: "The leader sends no more until the follower has written the last records",
   },
   truncatesCommittedRecords: {
     situation: "A leader lacks an in-sync follower's committed records",
-    off: "It resigns",
+    off: "The leader resigns, and copies them back",
     on: "The follower truncates them",
   },
   ignoresMissedPurges: {
@@ -120,20 +120,20 @@ export const KAFKA_SWITCHES = {
   },
   needsFlushScheduler: {
     situation: "A topic sets `flush.ms`",
-    off: "It applies",
+    off: "It applies without further configs",
     on: "It needs `log.flush.scheduler.interval.ms`, and has no effect in a broker's first 30 seconds",
   },
 
   // Producing and fetching
   acceptsAnyFirstSequence: {
-    situation: "A new producer's second batch overtakes its first",
-    off: "It is rejected",
-    on: "It is accepted (KAFKA-15591), except in a KIP-890 transaction",
+    situation: "An unknown producer starts at a sequence number above 0",
+    off: "It gets `NOT_ENOUGH_REPLICAS` once. A batch with no retry left fails, and kafkajs can reorder concurrent `send()` calls",
+    on: "The batch is accepted, even if it overtook the first (KAFKA-15591), except in a KIP-890 transaction",
   },
   trustsAdminClientId: {
     situation: "The client id `__admin_client` writes to an internal topic",
     off: "It gets `INVALID_TOPIC_EXCEPTION`",
-    on: "The write is accepted",
+    on: "The write is accepted, even a record that no coordinator can load",
   },
   autoCreatesInBackground: {
     situation: "A Metadata request auto-creates a topic",
@@ -143,25 +143,24 @@ export const KAFKA_SWITCHES = {
   sendsPartialBatches: {
     situation: "A Fetch reaches a size limit",
     off: "The records end with the last batch that fits",
-    on: "They end at the limit, in the middle of a batch. The first batch stays whole",
+    on: "The records end at the limit, in the middle of a batch. The first batch stays whole",
   },
   servesStaleFetches: {
-    situation:
-      "A consumer fetches from a follower that is behind, or waits at a replica while the leader changes",
-    off: "It gets a retriable error",
-    on: "It is served, or gets `OFFSET_OUT_OF_RANGE` and may reset its position. kafkajs stays with a demoted leader",
+    situation: "A consumer fetches from a follower outside the ISR, or beyond a follower's log end",
+    off: "It gets `OFFSET_NOT_AVAILABLE`, so it keeps its position and returns to the leader",
+    on: "It is served, or beyond the log end gets `OFFSET_OUT_OF_RANGE` and may reset its position",
   },
 
   // Transactions
   rejectsConcurrentTransactions: {
-    situation: "A request meets a completing transaction",
-    off: "It waits for up to 500 ms",
-    on: "It usually gets `CONCURRENT_TRANSACTIONS`",
+    situation: "A request meets a completing transaction, or InitProducerId aborts an ongoing one",
+    off: "It waits for the markers, for up to 500 ms, and gets the result that a retry would get",
+    on: "It usually gets `CONCURRENT_TRANSACTIONS`, and the retry succeeds",
   },
   verifiesTopicsByName: {
     situation: "A transaction writes to a topic that was just recreated",
-    off: "The write is rejected until the coordinator knows the new topic",
-    on: "It is accepted, and may get no marker",
+    off: "It gets `UNKNOWN_TOPIC_OR_PARTITION` until the coordinator knows the new topic's id",
+    on: "It is verified by name and accepted, and may get no marker",
   },
 
   // Committed offsets
@@ -172,13 +171,13 @@ export const KAFKA_SWITCHES = {
   },
   matchesOffsetsByName: {
     situation: "A topic is deleted and recreated while the coordinator is down",
-    off: "Its old offsets are ignored",
-    on: "They apply to the new topic, unless the consumer uses topic ids",
+    off: "The old offsets are ignored if the request names its topics",
+    on: "The old offsets apply to the new topic, unless the consumer uses topic ids",
   },
   writesLegacyOffsets: {
     situation: "OffsetCommit v2 to v4 sets a retention time",
-    off: "The offset is stored with its topic id",
-    on: "The offset is stored without its topic id",
+    off: "The offset is stored with its topic id, and with the expiration time in a tagged field that Kafka ignores",
+    on: "The offset is stored without its topic id, so a failover just after the topic was recreated can delete it",
   },
 
   // Consumer groups (KIP-848)

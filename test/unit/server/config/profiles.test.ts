@@ -38,7 +38,7 @@ test("rejects an unknown profile, and names the valid ones", () => {
 });
 
 test("targets.md has the configs of each profile, and of a node without one", () => {
-  const page = readFileSync("docs/reference/targets.md", "utf8");
+  const page = readFileSync("docs/testing/targets.md", "utf8");
   const columns = [...PROFILES, ""].map((name) => configOf({ KAFKA_HOLDFAST_PROFILE: name }));
   for (const key of Object.keys({ ...PROFILE_CONFIGS.durable, ...PROFILE_CONFIGS.kafka })) {
     const cells = columns.map(({ given }) => given.get(key) ?? specOf(key)?.defaultText);

@@ -2,22 +2,26 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { KAFKA_SWITCHES } from "../../../../src/server/config/switches.ts";
 
+const PAGE = "docs/reference/differences.md";
 const NAMES = Object.keys(KAFKA_SWITCHES);
 
-test("targets.md has the table of switches (UPDATE=1 rewrites it)", () => {
-  const path = "docs/reference/targets.md";
-  const tableBody = /(?<=\| Switch \|\n.*\n)(?:\|.*\n)+/;
+test("differences.md has a row for each switch (UPDATE=1 rewrites them)", () => {
+  const switchRows = /(?<=<a id="switches">.*\n)(?:\| (?!<a ).*\n)+/;
   const rows = Object.entries(KAFKA_SWITCHES)
-    .map(([name, { situation, off, on }]) => `| ${situation} | ${off} | ${on} | \`${name}\` |\n`)
+    .map(
+      ([name, { situation, off, on }]) =>
+        `| ${situation} | ${on} | ${off} | \`durable\` (\`${name}\`) |\n`,
+    )
     .join("");
-  if (process.env["UPDATE"] === "1") writeFileSync(path, read(path).replace(tableBody, rows));
-  expect(tableBody.exec(read(path))?.[0]).toBe(rows);
+  if (process.env["UPDATE"] === "1") writeFileSync(PAGE, read(PAGE).replace(switchRows, rows));
+  expect(switchRows.exec(read(PAGE))?.[0]).toBe(rows);
 });
 
-test("each row of differences.md holds in the kafka profile too, or names its switch", () => {
-  const [, tables] = read("docs/reference/differences.md").split("## Intentional differences");
-  const rows = tables!.match(/^\| (?!Case \||---).*/gm)!;
-  const lastCell = new RegExp(`\\| (Yes|(No|Partly): \`(${NAMES.join("|")})\`) \\|$`);
+test("each row of differences.md holds in both profiles, or names its switch", () => {
+  const [, table] = read(PAGE).split("## Intentional differences");
+  const rows = table!.match(/^\| (?!Case \||---|<a ).*/gm)!;
+  const withSwitch = `(\`durable\`|Both, in part) \\(\`(${NAMES.join("|")})\`\\)`;
+  const lastCell = new RegExp(`\\| (Both|Both ⚠|${withSwitch}) \\|$`);
   expect(rows.filter((row) => !lastCell.test(row))).toEqual([]);
 });
 
