@@ -174,6 +174,17 @@ export interface Api<Req extends Message = Message, Res extends Message = Messag
 /**
  * Every client-facing API that Holdfast has a schema for, whether or not it is served (see
  * docs/reference/protocol.md).
+ *
+ * Clients constrain the version ranges:
+ *
+ * - Never raise a min version. kafkajs ignores the broker's minimum, and librdkafka up to 2.11.0
+ *   enables features only if specific old versions are in range.
+ * - Keep the newest versions too. kafka-replica-verification sends the newest Fetch version without
+ *   negotiating, and librdkafka sends only version 1 of ConsumerGroupHeartbeat.
+ * - Advertise only what is fully served. An unsupported API or version closes the connection, which
+ *   also fails unrelated requests on it.
+ * - ApiVersions is the exception. An unsupported version gets a version 0 response, and the header
+ *   of its response is always version 0.
  */
 export const APIS = {
   produce: api(produceRequest, produceResponse),
