@@ -4,6 +4,7 @@ import { CONFIG_KEYS } from "../../src/server/config/keys.ts";
 import { UNSUPPORTED_KEYS } from "../../src/server/config/unsupported-keys.ts";
 import type { ConfigSpec } from "../../src/server/config/spec.ts";
 import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "../../src/server/config/topic-config-keys.ts";
+import { wrapped } from "./markdown.ts";
 
 const INTRODUCTION = `# Configuration
 
@@ -52,7 +53,8 @@ For \`flush.messages\` and \`flush.ms\`, and their broker defaults \`log.flush.i
 - When the policy becomes weaker, the old one applies until the change has been committed.
 
 A new \`min.insync.replicas\` applies to later produce requests and to the high watermark. Replicas that were eligible
-leaders (ELR) under the old value lose that status.
+leaders (ELR) under the old value lose that status, unless the partition has no leader. Outside the \`kafka\` profile,
+they also keep it if the ISR is below the new value.
 
 ## Whose file counts
 
@@ -73,15 +75,13 @@ By default, Holdfast takes the value of the first node that sets it. Once the cl
 a node whose file disagrees logs a warning, and uses the cluster's. A single node that no other can join follows its file.
 `;
 
-const HEADER = `| Key | Type | Default | Valid values | Update mode | Description |
-| --- | --- | --- | --- | --- | --- |`;
-
 /** Renders docs/reference/configuration.md. */
 export function configurationPage(): string {
   return `${INTRODUCTION}
 ## Broker configs
 
-${HEADER}
+| Key | Type | Default | Valid values | Update mode | Description |
+| --- | --- | --- | --- | --- | --- |
 ${Object.entries(CONFIG_KEYS).map(row).join("\n")}
 
 ## Topic configs
@@ -95,10 +95,9 @@ ${TOPIC_CONFIG_KEYS.map(topicRow).join("\n")}
 ## Kafka configs without effect
 
 These keys are validated, reported by DescribeConfigs and can be altered as in Kafka, but they change nothing. The broker
-logs any that are set.
+logs any that are set. \`bin/broker --help-config KEY\` prints a key's type, default and update mode.
 
-${HEADER}
-${Object.entries(KEYS_WITHOUT_EFFECT).filter(isPublic).map(row).join("\n")}
+${keysByReason(KEYS_WITHOUT_EFFECT)}
 
 ## Unsupported Kafka configs
 
@@ -107,9 +106,21 @@ value other than its default, empty, \`false\` or \`0\`, with or without a \`lis
 with \`ssl.\` are rejected only if they apply to a listener that uses TLS. Otherwise they are ignored with a
 warning, like all SASL keys.
 
-${HEADER}
-${Object.entries(UNSUPPORTED_KEYS).filter(isPublic).map(row).join("\n")}
+${keysByReason(UNSUPPORTED_KEYS)}
 `;
+}
+
+/** Renders one list item for each description, such as "No effect: REASON.", with the keys that have it. */
+function keysByReason(specs: Readonly<Record<string, ConfigSpec<unknown>>>): string {
+  const entries = Object.entries(specs).filter(isPublic);
+  const docs = new Set(entries.map(([, { doc }]) => doc));
+  return Array.from(docs, (doc) => {
+    const keys = entries.filter(([, spec]) => spec.doc === doc).map(([key]) => code(key));
+    const reason = doc
+      .slice(doc.indexOf(": ") + 2)
+      .replace(/^[a-z](?=[a-z-]* )/, (letter) => letter.toUpperCase());
+    return wrapped(`- **${reason}** ${keys.join(", ")}`);
+  }).join("\n");
 }
 
 function row([key, spec]: [string, ConfigSpec<unknown>]): string {

@@ -96,3 +96,9 @@ function checked(command: string, code: number): string {
   // `set -e` ignores a failure on the left of `&&`.
   return command.includes("&&") ? `{ ${command}\n} || exit` : command;
 }
+
+/** Breaks a paragraph or a list item between words, for a generated page. */
+export function wrapped(text: string): string {
+  const indent = text.startsWith("- ") ? "  " : "";
+  return text.match(/\S.{0,145}(?= |$)|\S+/g)!.join(`\n${indent}`);
+}

@@ -19,7 +19,7 @@ export function kafkaTestsSection(): string {
     ...Object.entries(FAILURES).map(([key, { reason }]) => rowOf([key, reason])),
     ...classes
       .flatMap(({ unexpected = [] }) => unexpected)
-      .map((test) => ({ count: 1, text: `Unexpected in this run: \`${test}\`` })),
+      .map((test) => ({ count: 1, text: `\`${test}\` failed unexpectedly.` })),
   ];
   const unreliable = Object.entries(UNRELIABLE).map(([key, { reason }]) => rowOf([key, reason]));
   const skipped = Object.entries(SKIPS).map(rowOf);

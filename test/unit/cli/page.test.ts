@@ -2,10 +2,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { Command } from "commander";
 import { expect, test } from "vitest";
 import { holdfastProgram } from "../../../src/cli/program.ts";
+import { wrapped } from "../../support/markdown.ts";
 
 const PATH = "docs/reference/cli.md";
 const MARKER =
   "<!-- The rest is generated from the help by test/unit/cli/page.test.ts, with UPDATE=1. -->\n";
+const MIN_SHARED_OPTIONS = 5;
 
 const cell = (text: string): string => text.replaceAll("|", "\\|");
 
@@ -17,12 +19,36 @@ function usageOf(command: Command): string {
   return [command.name(), ...names].join(" ");
 }
 
-function optionsTable(command: Command): string {
+/** Returns the name and the help of each argument and option. */
+function optionsOf(command: Command): [name: string, text: string][] {
   const help = command.createHelp();
-  const rows = [
-    ...command.registeredArguments.map((each) => [each.name(), help.argumentDescription(each)]),
-    ...command.options.map((each) => [each.flags, help.optionDescription(each)]),
-  ].map(([name, text]) => `| \`${name}\` | ${cell(text!)} |`);
+  return [
+    ...command.registeredArguments.map((each): [string, string] => [
+      each.name(),
+      help.argumentDescription(each),
+    ]),
+    ...command.options.map((each): [string, string] => [each.flags, help.optionDescription(each)]),
+  ];
+}
+
+/** Renders a command's options. If many have the same help as in `run`, it only names those. */
+function optionsSection(command: Command, run: Command): string[] {
+  const ofRun = new Map(command === run ? [] : optionsOf(run));
+  const options = optionsOf(command);
+  const same = options.filter(([name, text]) => ofRun.get(name) === text);
+  if (same.length < MIN_SHARED_OPTIONS) return [optionsTable(options)];
+  const own = options.filter((option) => !same.includes(option));
+  const names = same.map(([name]) => `\`${name.split(" ")[0]}\``).join(", ");
+  return [
+    ...(own.length === 0 ? [] : [optionsTable(own)]),
+    wrapped(
+      `It ${own.length === 0 ? "takes" : "also takes"} these options of [\`run\`](#holdfast-run): ${names}.`,
+    ),
+  ];
+}
+
+function optionsTable(options: readonly [name: string, text: string][]): string {
+  const rows = options.map(([name, text]) => `| \`${cell(name)}\` | ${cell(text)} |`);
   return ["| Option | Meaning |", "| --- | --- |", ...rows].join("\n");
 }
 
@@ -35,12 +61,14 @@ function commandsTable(commands: readonly Command[]): string {
 }
 
 function generatedPart(): string {
+  const { commands } = holdfastProgram();
+  const run = commands.find((command) => command.name() === "run")!;
   const section = (prefix: string, command: Command): string[] => [
     `## ${prefix} ${command.name()}`,
-    command.description(),
-    optionsTable(command),
+    wrapped(command.description()),
+    ...optionsSection(command, run),
   ];
-  const parts = holdfastProgram().commands.flatMap((command) => {
+  const parts = commands.flatMap((command) => {
     if (command.name() === "broker") return [];
     const [up, ...operations] = command.commands;
     const nested =
