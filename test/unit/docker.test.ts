@@ -10,6 +10,7 @@ import {
 } from "../../src/server/config/environment.ts";
 import { allKeys, type BrokerConfig } from "../../src/server/config/keys.ts";
 import { parseProperties } from "../../src/server/config/properties.ts";
+import { codeBlocksOf } from "../support/markdown.ts";
 import { AMBIGUOUS_VALUES, VARIABLE_VALUES } from "../support/variable-values.ts";
 
 /** The configs that say where a node listens and stores its data. A container uses the host's page cache. */
@@ -21,6 +22,16 @@ test("the guide's health check is that of the image", () => {
     readFileSync("docker/Dockerfile", "utf8"),
   )!;
   expect(readFileSync("docs/broker/docker.md", "utf8")).toContain(`test: ["CMD", ${command}]`);
+});
+
+test("the guide's kill test is an excerpt of the example that test/e2e/docker/examples.test.ts runs", () => {
+  const linesOf = (text: string) => text.split("\n").map((line) => line.trim());
+  const { text } = codeBlocksOf("docs/broker/docker.md").find((block) =>
+    block.text.includes("observeCluster("),
+  )!;
+  const shown = linesOf(text.trim()).filter((line) => line !== "// …");
+  const example = linesOf(readFileSync("examples/kill-leader/kill-leader.test.js", "utf8"));
+  expect(example.filter((line) => shown.includes(line))).toEqual(shown);
 });
 
 test.for(NODE_IDS)(

@@ -26,8 +26,3 @@ test("the guide's three pages show exactly the example's files", () => {
 test.each(["README.md", "docs/testing/start-node.md"])("%s shows the first test", (page) => {
   expect(filesOn(page)["kill-leader.test.js"]).toBe(read("kill-leader.test.js"));
 });
-
-test("the Docker guide shows the test that test/e2e/docker/examples.test.ts runs", () => {
-  const example = readFileSync("examples/kill-leader/kill-leader.test.js", "utf8");
-  expect(filesOn("docs/broker/docker.md")["kill-leader.test.js"]).toBe(example);
-});
