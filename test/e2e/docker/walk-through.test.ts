@@ -56,5 +56,7 @@ test.runIf(inject("dockerProblem") === "")("the walk-through prints what it show
   const spaced = (text: string) => text.replace(/\s+/g, " ").trim();
   for (const excerpt of shown.flatMap(({ text }) => text.split(/[\n…]/)))
     expect(spaced(output)).toContain(spaced(excerpt));
+  expect(output).toContain("Proposed partition reassignment configuration");
+  expect(output).toContain("Successfully started partition reassignment for payments-0");
   expect(output).toContain("Reassignment of partition payments-0 is completed.");
 });
