@@ -17,8 +17,9 @@ const COLUMNS = PAGE.split("\n\n")
     }));
   });
 
-/** The page's last table: the cells in which a weaker flush policy differs from `flush.messages=1`. */
-const EXCEPTIONS = PAGE.slice(PAGE.indexOf("| Configurations |"))
+/** The table of the cells in which a weaker flush policy differs from `flush.messages=1`. */
+const EXCEPTIONS = PAGE.split("\n\n")
+  .find((block) => block.startsWith("| Configurations |"))!
   .trim()
   .split("\n")
   .slice(2)
