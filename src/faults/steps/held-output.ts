@@ -169,7 +169,8 @@ export async function holdCalls(
 /**
  * Gives a fault to further inputs, until there are as many as the feed has partitions. A consumer that works through each
  * partition in order then retries on all of them, and a burst puts input behind each retry. A retry loop that ends at a
- * shutdown or a rebalance may race with that input, so this gives the race a chance on every partition.
+ * shutdown or a rebalance may race with that input: in Go, `select` chooses at random between the next record and the end
+ * of the session. So this gives the race a chance on every partition.
  *
  * It resolves as soon as no further input is reached, so that the inputs behind the retries succeed.
  */

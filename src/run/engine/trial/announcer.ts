@@ -128,6 +128,7 @@ export function likelyFindingsOf(
     const audit = await owned.auditSoFar(config.audit, awaited?.inputs ?? []);
     // A log that could not be copied would look like a loss by the cluster.
     if (audit.doubts.some(({ code }) => code === "incomplete-evidence")) return undefined;
+    // This audit also lacks a duplicate that only the last read of a sink explains.
     const errors = errorsIn(redactReport(audit, redactor.redactSaved));
     return groupFindings(errors.filter((each) => each.kind === kind))[0]?.findings[0];
   };
