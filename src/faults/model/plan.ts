@@ -11,7 +11,7 @@ import type { ScenarioAim } from "./types.ts";
 /** The version of the plan format that this build writes and reads. */
 export const PLAN_VERSION = 1;
 
-/** The faults of a run, as JSON. docs/reference/faults.md describes the format. */
+/** The faults of a run, as JSON. docs/testing/plans.md describes the format. */
 export interface Plan {
   readonly version: typeof PLAN_VERSION;
   /** They run one after another. */

@@ -15,7 +15,7 @@ import * as writes from "./writes.ts";
 /**
  * The scenarios that are a sequence of their own, and not a state with a fault. A first round plays them in this order,
  * except for `DEFAULT_ORDER`.
- * docs/reference/scenarios.md says what each exposes.
+ * docs/testing/scenarios.md says what each exposes.
  */
 export const SCENARIOS = {
   "lost-ack": writes.LOST_ACK,
@@ -87,7 +87,7 @@ export const RUN_ONLY_NAMES = [
 
 /**
  * The name of a scenario that a test can play: a sequence of faults that is known to lose or duplicate records. It lacks
- * the names that need `holdfast run`, which "Scenarios in a test" in the reference of scenarios lists.
+ * the names that need `holdfast run`, which "Scenarios in a test" in docs/testing/scenarios.md lists.
  */
 export type ScenarioName =
   | Exclude<keyof typeof SCENARIOS, (typeof RUN_ONLY_NAMES)[number]>

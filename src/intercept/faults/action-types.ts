@@ -3,7 +3,7 @@ import type { ActionName, ACTIONS } from "./actions.ts";
 
 /**
  * The effect of a request fault on a matching request: the name of an action, and that action's parameters.
- * `error` is a name in the Kafka protocol guide, such as `"NOT_LEADER_OR_FOLLOWER"`. docs/reference/faults.md
+ * `error` is a name in the Kafka protocol guide, such as `"NOT_LEADER_OR_FOLLOWER"`. docs/testing/faults.md
  * describes each action.
  *
  * @useDeclaredType

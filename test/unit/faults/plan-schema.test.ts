@@ -114,10 +114,10 @@ describe("parsePlan", () => {
 test("the reference lists every fault and every scenario", () => {
   const missingIn = (page: string, names: readonly string[]) =>
     names.filter((name) => !readFileSync(page, "utf8").includes(`\`${name}\``));
-  expect(missingIn("docs/reference/faults.md", Object.keys(CLUSTER_FAULTS))).toEqual([]);
+  expect(missingIn("docs/testing/plans.md", Object.keys(CLUSTER_FAULTS))).toEqual([]);
   const names = [...Object.keys(SCENARIOS), ...STATE_NAMES, ...FAULT_NAMES, ...COMBINATIONS.keys()];
   const withoutPairs = names.filter((name) => !name.includes("/"));
-  expect(missingIn("docs/reference/scenarios.md", withoutPairs)).toEqual([]);
+  expect(missingIn("docs/testing/scenarios.md", withoutPairs)).toEqual([]);
 });
 
 test("a test cannot name a scenario that controls the application or its input, and the reference says which", () => {
@@ -130,7 +130,7 @@ test("a test cannot name a scenario that controls the application or its input, 
   );
   expectTypeOf<"truncation">().not.toExtend<ScenarioName>();
 
-  const page = readFileSync("docs/reference/scenarios.md", "utf8");
+  const page = readFileSync("docs/testing/scenarios.md", "utf8");
   const section = page.slice(page.indexOf("## Scenarios in a test"));
   for (const name of RUN_ONLY_NAMES) {
     expect(section).toContain(`\`${name}\``);

@@ -91,7 +91,7 @@ describe("selectScenarios", () => {
       sink: "topic",
       sinkTopics: ["out"],
     };
-    const page = readFileSync("docs/reference/scenarios.md", "utf8");
+    const page = readFileSync("docs/testing/scenarios.md", "utf8");
     const table = /## The quick set.*?\n(\|.*?)\n\n/s.exec(page)![1]!;
     const listed = namesOf(pipeline, "all").filter(
       (name) => table.includes(`\`${name}\``) && name !== "leader-crash",
@@ -104,7 +104,7 @@ describe("selectScenarios", () => {
   });
 
   test("the reference lists the set brokers, and says which of it a producer's test gets", () => {
-    const page = readFileSync("docs/reference/scenarios.md", "utf8");
+    const page = readFileSync("docs/testing/scenarios.md", "utf8");
     const table = /## The brokers set.*?\n(\|.*?)\n\n/s.exec(page)![1]!;
     const namesIn = (row: RegExp) => Array.from(table.matchAll(row), ([, name]) => name);
     expect(namesIn(/^\| `(.*?)`/gm)).toEqual(consumerScenarios);

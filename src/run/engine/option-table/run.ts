@@ -216,7 +216,7 @@ export const PLAN_OPTIONS = {
   faults: {
     type: values.names,
     flag: "--faults <names>",
-    help: `The steps to play: STATE/FAULT, the names in docs/reference/scenarios.md, or a set: ${[...SCENARIO_SETS.keys()].join(", ")}`,
+    help: `The steps to play: STATE/FAULT, the names in docs/testing/scenarios.md, or a set: ${[...SCENARIO_SETS.keys()].join(", ")}`,
     defaultHelp: "default",
     overrides: ["plan"],
     save: save.never,
