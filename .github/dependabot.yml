@@ -29,7 +29,7 @@ updates:
       - dependency-name: "@node-rs/crc32"
       # typedoc 0.28 supports TypeScript up to 6.0.
       - { dependency-name: typescript, versions: [">=6.1"] }
-      # The package must load in Jest 29, and its test takes the version from the example (decision 0021).
+      # The package must load in Jest 29, and its test takes the version from the example.
       - { dependency-name: jest, update-types: ["version-update:semver-major"] }
 
   - package-ecosystem: pip

@@ -1,6 +1,6 @@
 "use strict";
 
-// Turns on Node's compile cache for the modules that this process loads next (decision 0007). Node 20 has none.
+// Turns on Node's compile cache for the modules that this process loads next. Node 20 has none.
 //
 // Node runs the bytecode that it finds in the cache, so the cache is kept beside the code, where only a user who could
 // replace the code can replace it. Only the owner of the installation uses it: a run as root would otherwise leave

@@ -1,4 +1,4 @@
-// npm run bundle: builds the JavaScript in dist (decisions 0007 and 0021).
+// npm run bundle: builds the JavaScript in dist.
 //
 //   dist/bin      the programs, and the parts of the library that it loads lazily. They form two builds.
 //   dist/lib      the library's entry points, which run in the user's process

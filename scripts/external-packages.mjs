@@ -1,4 +1,4 @@
-// The dependencies that are not bundled, because they load files of their own or are loaded by path (decision 0021).
+// The dependencies that are not bundled, because they load files of their own or are loaded by path.
 // The npm package depends on only these, and the Docker image and the engine directory carry only these.
 import { execFileSync } from "node:child_process";
 

@@ -1,4 +1,4 @@
-// npm run generate: writes NAME.generated.ts beside each NAME.proto in src (decision 0017).
+// npm run generate: writes NAME.generated.ts beside each NAME.proto in src.
 // With --check it writes nothing, and exits with 1 if a generated file is out of date.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";

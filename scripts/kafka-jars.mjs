@@ -1,5 +1,5 @@
 // node scripts/kafka-jars.mjs VERSION...: pins the jars of these versions of Apache Kafka, and of no others, for
-// `--target kafka` (decision 0036). The first version is that of the tools in the Docker image.
+// `--target kafka`. The first version is that of the tools in the Docker image.
 // It needs Maven, which resolves the dependencies and verifies their checksums.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

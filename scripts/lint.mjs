@@ -1,4 +1,4 @@
-// Lints the given paths, or everything, and checks the types of the source (decision 0018).
+// Lints the given paths, or everything, and checks the types of the source.
 // Of the compiler's errors outside src, only those about an import count: tests need no types.
 import { spawnSync } from "node:child_process";
 

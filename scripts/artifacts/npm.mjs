@@ -1,4 +1,4 @@
-// The npm package (decision 0021). `files` in package.json selects its contents. It is packed from a temporary copy of
+// The npm package. `files` in package.json selects its contents. It is packed from a temporary copy of
 // them, because its manifest differs from the repository's.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -135,7 +135,7 @@ export interface DiskFile {
   size(): Promise<number>;
   /**
    * Whether a power loss could bring back bytes that were truncated, also by an earlier process. It
-   * is undefined if that is unknown: only an emulated page cache can tell (decision 0013).
+   * is undefined if that is unknown: only an emulated page cache can tell.
    */
   readonly hasUnsyncedTruncation?: () => boolean | undefined;
   /**

@@ -3,7 +3,8 @@ declare const uuidBrand: unique symbol;
 /**
  * A Kafka UUID in text form: the 16 bytes as 22 characters of unpadded base64url. It is a string so
  * that it can be used directly as a `Map` key. Offsets, epochs and producer ids are plain
- * range-checked numbers instead (decision 0001).
+ * range-checked numbers instead, because a brand is lost in every calculation: each `offset + 1`
+ * would need a cast. The compiler cannot tell them apart, so pass them as named fields.
  */
 export type Uuid = string & { readonly [uuidBrand]: true };
 

@@ -2,7 +2,7 @@ import { int64At } from "./big-endian.ts";
 
 /**
  * Any signed 64-bit integer: a number if it is a safe integer, and a bigint otherwise. It holds the
- * values that clients choose freely, without the cost of a bigint for ordinary ones (decision 0001).
+ * values that clients choose freely, without the cost of a bigint for ordinary ones.
  *
  * Each value has one representation, so `===`, `<` and Map keys work as they do for numbers.
  */

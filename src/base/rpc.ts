@@ -129,7 +129,7 @@ export type RpcAdmission =
 export type RpcService = (opening: RpcOpening) => RpcAdmission;
 
 /**
- * The HTTP/2 window of a stream, from the accepting side to the opener (decision 0017).
+ * The HTTP/2 window of a stream, from the accepting side to the opener.
  * - `small`: the stream stays open on a link of 1 Mbit/s, but carries only 128 KiB per round trip.
  * - `large`: the stream is faster, but is lost if so much queues on a slow link that a ping times out.
  */

@@ -29,7 +29,7 @@ export interface RequestWork {
 
 /**
  * Validates produced batches against their topic's config and recompresses them if needed, like
- * Kafka's LogValidator (decision 0005).
+ * Kafka's LogValidator.
  *
  * Every record is validated, so a compressed batch is always decompressed. Retention and timestamp
  * lookups rely on the max timestamp in the batch header, and some clients set it wrongly.

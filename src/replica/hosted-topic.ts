@@ -122,7 +122,7 @@ interface MutableTopic extends HostedTopic {
  * This broker's partitions, indexed by topic name and id.
  *
  * A partition can be deferred: it is then created on the first `get`, or by `createDeferred`, and
- * appears in its topic's `partitions` only from then on (decision 0016).
+ * appears in its topic's `partitions` only from then on.
  */
 export class HostedTopics {
   readonly #byName = new Map<string, MutableTopic>();

@@ -8,7 +8,7 @@ import { parseReplicatedBatches } from "./partition/replicated-batches.ts";
 import * as wire from "./stream/replication.generated.ts";
 
 // The MissingBatches RPC, with which a replica fetches good copies of corrupt batches from another
-// replica (rule `repair-from-replica`, decision 0014).
+// replica (rule `repair-from-replica`).
 
 /** The gRPC method name, as declared in replication.proto. */
 export const MISSING_BATCHES_SERVICE = "holdfast.Replication/MissingBatches";

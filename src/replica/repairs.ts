@@ -70,7 +70,7 @@ const MAX_BACKOFF_MS = 30_000;
 const INITIAL_REPORT_BACKOFF_MS = 10_000;
 
 /**
- * Repairs corrupt logs from other replicas (rule `repair-from-replica`, decision 0014). When
+ * Repairs corrupt logs from other replicas (rule `repair-from-replica`). When
  * corruption is found, this broker hands over leadership if it can, then fetches the affected
  * batches from any replica with a good copy. It retries with backoff until no corruption remains.
  * A leader whose followers need records that no replica can supply requests a best-log election.

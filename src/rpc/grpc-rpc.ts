@@ -47,7 +47,7 @@ const MAX_CONNECTIONS = 4_096;
 
 /**
  * The HTTP/2 windows from server to client, the direction in which records travel. With the small
- * one, a slow link does not look dead (decision 0017): the ack of a ping waits behind at most one
+ * one, a slow link does not look dead: the ack of a ping waits behind at most one
  * window, however large the message, and the listener receives window updates in the meantime.
  *
  * The other direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node 20 stops
@@ -71,7 +71,7 @@ const NO_HANDSHAKE: RpcEnd = {
 };
 
 /**
- * The `Rpc` port on @grpc/grpc-js (decision 0017). The broker imports this module on demand, so that
+ * The `Rpc` port on @grpc/grpc-js. The broker imports this module on demand, so that
  * a single-node cluster never loads gRPC.
  */
 export class GrpcRpc implements Rpc {

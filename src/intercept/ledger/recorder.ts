@@ -46,7 +46,7 @@ interface Produced {
 }
 
 /**
- * Writes what clients send and receive to the ledger, for the audit (decision 0025). It wraps the fault
+ * Writes what clients send and receive to the ledger, for the audit. It wraps the fault
  * injector, so it sees a request that a fault drops, and the response as a fault has changed it.
  *
  * A Produce request is recorded before it takes effect, and a response before it is passed to the

@@ -52,7 +52,7 @@ const MAX_RECORD_ERRORS = 100;
 /**
  * Validates every record in a produced batch, given its decompressed body, like Kafka's
  * LogValidator. Each record must be well formed, have the next consecutive offset and satisfy
- * `rules`. This is the only per-record work on the produce path (decision 0005), so it allocates
+ * `rules`. This is the only per-record work on the produce path, so it allocates
  * nothing per record.
  *
  * Returns the max timestamp, or -1 if there is none. Throws RecordValidationError if records

@@ -58,7 +58,7 @@ import type { ReplicaKey, VoterChange, VoterChangeRejection, VoterSet } from "./
 
 /**
  * One Raft replica as a deterministic state machine, with no I/O, timers or promises. `step` takes
- * an event and returns the effects that the driver must perform (decision 0008).
+ * an event and returns the effects that the driver must perform.
  */
 export class RaftNode {
   readonly #state: RaftState;

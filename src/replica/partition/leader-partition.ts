@@ -673,7 +673,7 @@ export class LeaderPartition
     if (!this.isServing) return;
     const { logStartOffset, logEndOffset } = this.log;
     this.#verify(this.#highWatermark <= logEndOffset, "the log reaches the high watermark");
-    // An only replica carries on after the first segments that it has lost (decision 0020).
+    // An only replica carries on after the first segments that it has lost.
     if (this.replicas.length === 1) return;
     this.#verify(logStartOffset <= this.#highWatermark, "only committed records are deleted");
   }

@@ -25,7 +25,7 @@ interface RejectedBatch {
  *   state are gone, or the client has abandoned them. Kafka lets such a producer continue.
  *
  * A client starts its retries with its oldest unfinished batch, so one rejection tells the two apart,
- * however long the retry takes. Decision 0035 explains why the rejection cannot be avoided.
+ * however long the retry takes.
  */
 export class UnknownProducers {
   /** By producer id, oldest first. */

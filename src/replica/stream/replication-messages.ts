@@ -1,7 +1,7 @@
 import type { Uuid } from "../../base/ids.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 
-// The messages on a replication stream (decision 0012). replication.proto defines their wire
+// The messages on a replication stream. replication.proto defines their wire
 // format.
 
 /**

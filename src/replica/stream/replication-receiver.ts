@@ -91,7 +91,7 @@ const MIN_CREDIT_BYTES = CREDIT_BYTES / 4;
 const MAX_BATCH_BYTES = 2 ** 31 - 1;
 
 /**
- * The follower's end of the replication stream to one leader (decision 0012). It connects on
+ * The follower's end of the replication stream to one leader. It connects on
  * construction and reconnects whenever the stream is lost.
  */
 export class ReplicationReceiver {

@@ -58,7 +58,7 @@ const MAX_SLOTS = 200_000;
 const MAX_WINDOWS = 64;
 
 /**
- * The leader's end of the replication stream to one follower (decision 0012). It reads new records
+ * The leader's end of the replication stream to one follower. It reads new records
  * from the followed partitions, round robin, and pushes them as far as the follower's flow control
  * credit allows.
  *

@@ -33,7 +33,7 @@ interface Rights<Request> {
 
 type AtLeastOneOf<T> = { [Key in keyof T]: Pick<T, Key> & Partial<T> }[keyof T];
 
-/** The rights that a handler requires (decision 0028). The list has no default and cannot be empty. */
+/** The rights that a handler requires. The list has no default and cannot be empty. */
 export type Authorization<Request> =
   | typeof PUBLIC
   | typeof ON_CONTROLLER

@@ -22,7 +22,7 @@ export interface RuntimeDependencies<Command, Effect> {
  * Runs one coordinator shard for each partition of an internal topic that this broker leads
  * (Kafka's CoordinatorRuntime). It is generic: the logic is supplied as a CoordinatorCore.
  * `Responses` maps the `kind` of each command that a request can submit to the type of its
- * response. See decision 0002.
+ * response.
  */
 export class CoordinatorRuntime<State, Command, Rec, Responses, Effect = never> {
   readonly #dependencies: RuntimeDependencies<Command, Effect>;

@@ -86,7 +86,7 @@ interface InFlight<Effect> {
  * The coordinator of one partition, for as long as this broker leads it. Commands are handled
  * immediately and in order, and their records are appended as one batch at the end of the event
  * loop tick. Each response waits until all earlier records are committed, so a client never sees
- * state that a failover could undo (invariant `acked-commit-survives`). Decision 0002 describes how
+ * state that a failover could undo (invariant `acked-commit-survives`). README.md describes how
  * log failures are handled.
  */
 export class Shard<State, Command, Rec, Effect> {

@@ -241,8 +241,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
 
   /**
    * Returns the task that makes this broker the leader, or none if the partition's creation is
-   * deferred. Deferral keeps clients from waiting for all partitions of a large new topic (decision
-   * 0016).
+   * deferred. Deferral keeps clients from waiting for all partitions of a large new topic.
    */
   #leadOrDefer(
     topic: TopicImage,

@@ -15,8 +15,8 @@ const MAX_SUSPICIOUS_READS = 2;
 export const SLOWLORIS_REASON = `its request is arriving too slowly (fewer than ${MIN_READ_BYTES} bytes per ${MIN_SILENCE_MS} ms)`;
 
 /**
- * Detects a client that keeps a request incomplete by sending a few bytes at a time (Slowloris;
- * decision 0015). It looks at individual reads rather than a rate, so time during which the broker
+ * Detects a client that keeps a request incomplete by sending a few bytes at a time (Slowloris).
+ * It looks at individual reads rather than a rate, so time during which the broker
  * itself was not reading is not held against the client.
  */
 export class SlowlorisDetector {

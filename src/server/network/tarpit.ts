@@ -25,7 +25,7 @@ export interface TarpitConnection {
 }
 
 /**
- * Closes invalid connections at a limited rate (decision 0015).
+ * Closes invalid connections at a limited rate.
  *
  * A misbehaving client reconnects as soon as it is disconnected, and accepting connections is
  * expensive. Delaying the close lets the broker control that rate. Addresses are served

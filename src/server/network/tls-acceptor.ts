@@ -28,7 +28,7 @@ interface Handshake {
 }
 
 /**
- * Runs the server side of TLS on the sockets that one listener accepts (decision 0026).
+ * Runs the server side of TLS on the sockets that one listener accepts.
  *
  * Node verifies client certificates only on the sockets of a `tls.Server`, which reveals a socket
  * only after its handshake. The server here therefore does not listen: it is given the TCP sockets,

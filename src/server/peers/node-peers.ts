@@ -120,7 +120,7 @@ const STARTING = { kind: "rejected", message: "The node is starting" } as const;
 
 /**
  * All gRPC traffic between this node and the rest of the cluster, served on one port: Raft,
- * controller requests, replication, log repair and transactions (decision 0010).
+ * controller requests, replication, log repair and transactions.
  */
 export class NodePeers {
   readonly transport: PeerTransport;

@@ -15,7 +15,7 @@ const LOG_INTERVAL_MS = 10_000;
 /**
  * Calls `start`, and retries it for as long as it fails because the disk is full, checking for free
  * space every second. Nothing can be served without the metadata directory, but the process stays
- * alive and continues once space is freed (decision 0006).
+ * alive and continues once space is freed.
  *
  * A failed `start` must close whatever it opened. Any other error is rethrown. Resolves to null if
  * `isWanted` becomes false first.

@@ -18,7 +18,7 @@ export const POOLED_NAME_CALLS: NameCalls = fs;
 /**
  * Runs the calls on the event loop. A round trip through the thread pool costs several times the CPU
  * of such a call, and the first write to a partition makes about twenty of them under the emulated
- * page cache. That cache already writes its own file synchronously (decision 0013).
+ * page cache. That cache already writes its own file synchronously.
  */
 export function blockingNameCalls(clock: Pick<Clock, "afterPoll">): NameCalls {
   // Each call waits for pending input, so that a long series of them does not starve the network.

@@ -4,7 +4,7 @@ import type { FileIdentity } from "./sync-files.ts";
 
 /**
  * Prefix of the files that hold a log directory's emulated page cache. Removing them while no
- * process uses the directory is a power loss (decision 0013).
+ * process uses the directory is a power loss.
  */
 export const PAGE_CACHE_PREFIX = ".page-cache";
 

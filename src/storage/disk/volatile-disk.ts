@@ -44,8 +44,7 @@ const DISK_FULL_RETRY_MS = 1_000;
  * A Disk that emulates the page cache in process memory, so that a test can simulate a power loss.
  *
  * Unsynced writes, truncations, creations, renames and removals disappear with the process, unless
- * background writeback happened to reach the inner disk first, or `persist` was called (decision
- * 0013).
+ * background writeback happened to reach the inner disk first, or `persist` was called.
  */
 export class VolatileDisk implements Disk {
   readonly #inner: Disk;

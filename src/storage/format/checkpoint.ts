@@ -112,7 +112,7 @@ function encodeCheckpoint(lines: readonly string[]): Buffer {
 /**
  * Returns the CRC-32C of `text`, encoded as spaces and tabs to be appended to the last line.
  * Kafka's format has no checksum, so a bit flip in a digit would otherwise yield another valid
- * number and go undetected (decision 0004).
+ * number and go undetected.
  */
 function checksumOf(text: string): string {
   const bits = crc32c(Buffer.from(text, "utf8")).toString(2).padStart(CHECKSUM_BITS, "0");

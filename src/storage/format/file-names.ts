@@ -19,9 +19,9 @@ export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
 export type OffsetSuffix = SegmentSuffix | ".start";
 
 export const EPOCH_CHECKPOINT = "leader-epoch-checkpoint";
-/** Lists the gaps between the segments of a compacted log (decision 0020). Kafka ignores this file. */
+/** Lists the gaps between the segments of a compacted log (rule `local-loss-stays-local`). Kafka ignores this file. */
 export const GAP_CHECKPOINT = "gap-checkpoint";
-/** Holds `Log.purgedEndOffset` (decision 0024). Kafka ignores this file. */
+/** Holds `Log.purgedEndOffset` (rule `no-missed-purge`). Kafka ignores this file. */
 export const PURGE_CHECKPOINT = "purge-checkpoint";
 export const PARTITION_METADATA = "partition.metadata";
 

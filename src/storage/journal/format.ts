@@ -1,5 +1,5 @@
 /**
- * The on-disk format of the journal (decision 0031). A journal file is a sequence of frames, one
+ * The on-disk format of the journal. A journal file is a sequence of frames, one
  * for each commit. Integers are unsigned and big-endian.
  *
  *     frame:  marker (8 bytes) | payload size (4) | CRC-32C of the payload (4) | entry...

@@ -6,7 +6,7 @@ import type { DirectorySync } from "../format/directory-sync.ts";
 import type { Segment } from "../segment/segment.ts";
 import { encodeLabel, FrameEncoder, journalFileName } from "./format.ts";
 
-/** Max number of commits in flight, so that a write does not wait for two fsyncs (decision 0009). */
+/** Max number of commits in flight, so that a write does not wait for two fsyncs. */
 const MAX_COMMITS = 2;
 
 /** The writer of a log, which gets one callback for each of its entries, in order. */

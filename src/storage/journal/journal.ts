@@ -38,7 +38,7 @@ export interface JournalDependencies extends JournalFileDependencies {
 
 /**
  * The shared journal of a log directory, with which one fsync makes the writes to any number of
- * partitions durable (decision 0031).
+ * partitions durable.
  *
  * A log writes its batches to its segment as usual, and appends a copy here instead of fsyncing the
  * segment. A checkpoint later fsyncs the segments and deletes the journal file. After a crash,

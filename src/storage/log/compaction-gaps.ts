@@ -9,7 +9,7 @@ import { GAP_CHECKPOINT } from "../format/file-names.ts";
 import { readUnlessMissing, replaceLogFile } from "../format/log-files.ts";
 
 // The file `gap-checkpoint` lists the gaps between segments that compaction has left. Any other gap
-// is a missing segment (decision 0020). Most logs have no such file, because our cleaner keeps the
+// is a missing segment. Most logs have no such file, because our cleaner keeps the
 // last batch of each segment. Kafka's does not, and a repair copies what another replica has kept.
 
 /** Returns the listed gaps, or none if the file is missing or corrupt. Throws DiskError. */

@@ -8,7 +8,7 @@ import { removeFile, replaceLogFile } from "../format/log-files.ts";
  * Writes a log's leader epoch cache to its `leader-epoch-checkpoint` file.
  *
  * Invariant: if the file exists, it has the epoch of every written batch, so recovery can check a
- * batch's epoch, which the CRC does not cover (decision 0003). As in Kafka's `LeaderEpochFileCache`,
+ * batch's epoch, which the CRC does not cover. As in Kafka's `LeaderEpochFileCache`,
  * a new epoch is therefore durable before its first batch is written. Other changes, such as those
  * of retention, wait for the log's next flush.
  *

@@ -227,7 +227,7 @@ export class Log {
   }
 
   /**
-   * Whether the log directory is running on its reserve (decision 0032). The log can be read, truncated
+   * Whether the log directory is running on its reserve (`DiskReserve`). The log can be read, truncated
    * and deleted from, but its owner must append no records.
    */
   get isDiskFull(): boolean {
@@ -277,7 +277,7 @@ export class Log {
 
   /**
    * The offset below which expired tombstones and transaction markers may be missing, because this
-   * replica's compaction has purged them or it has copied a replica that had (decision 0024).
+   * replica's compaction has purged them or it has copied a replica that had (rule `no-missed-purge`).
    */
   get purgedEndOffset(): number {
     return this.#state.purgedEndOffset;

@@ -106,7 +106,7 @@ export async function scanSegments(
  * Whether the unflushed tail of a partition without a flush policy can stay unflushed, as it does
  * in Kafka. A test of a power loss after a restart would otherwise pass here and fail on Kafka.
  * That is safe only if the disk rules out a pending truncation, which only an emulated page cache
- * can (decision 0013).
+ * can.
  */
 export function mayStayUnflushed(options: LogOptions, file: DiskFile): boolean {
   const { allowsUnflushedRecovery = false, config } = options;

@@ -4,7 +4,7 @@ import { listLogFiles, type LogFiles } from "../format/log-files.ts";
 
 // The start marker is a file such as `00000000000000004711.start` in a partition directory. Its name
 // says that the segments below that offset were deleted on purpose, so that recovery does not report
-// them as missing (decision 0020). Its content has no meaning: a full disk must be able to delete
+// them as missing. Its content has no meaning: a full disk must be able to delete
 // segments, and unlike a write, a rename needs no free block.
 
 /**

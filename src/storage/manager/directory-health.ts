@@ -105,7 +105,7 @@ export class DirectoryHealth {
    * partitions' logs, because a checkpoint skips those that have failed. Call it after `close`.
    *
    * If all replicas restart on full disks, no follower rejoins the ISR. Below min ISR, the high watermark
-   * stays at the leader's checkpoint, and only the records below it can be deleted (decision 0032).
+   * stays at the leader's checkpoint, and only the records below it can be deleted.
    */
   async prepareForShutdown(directory: LogDirectory): Promise<void> {
     await this.guard(directory, async () => {

@@ -19,8 +19,8 @@ export interface DiskReserveDependencies {
 }
 
 /**
- * Disk space that a log directory sets aside in a file, and releases when the disk is full
- * (decision 0032). Freeing space takes space: a config change or a topic deletion is a record in the
+ * Disk space that a log directory sets aside in a file, and releases when the disk is full.
+ * Freeing space takes space: a config change or a topic deletion is a record in the
  * metadata log, and recovering, truncating or deleting from a log writes checkpoints.
  *
  * The file is never fsynced, and is completed at startup if a power loss has shortened it. Calls must
@@ -115,7 +115,7 @@ export class DiskReserve {
       for (let position = sizeBytes; position < targetBytes; position += content.length) {
         chunks.push(content.subarray(0, targetBytes - position));
       }
-      // Several writes would start a background fsync (decision 0034), for which startup would wait.
+      // Several writes would start a background fsync (`MonitoredDisk`), for which startup would wait.
       await file.writev(chunks, sizeBytes);
       return true;
     } finally {

@@ -26,7 +26,7 @@ export interface MonitoredDiskOptions {
 /**
  * The Disk through which a node accesses its log directories, which are the directories that it has
  * locked. It reports every failed fsync and close in them, tracks the writes in flight, and starts
- * the background fsyncs (decision 0034).
+ * the background fsyncs.
  *
  * Linux reports a writeback error only once, possibly to a caller that no longer needs the result,
  * such as a log that is being deleted. Reporting it here means that no caller can drop it (rule

@@ -1,5 +1,5 @@
 // A power loss on real ext4 and the kernel's page cache. All other power-loss tests rely on an
-// emulation (decision 0013), which could share a wrong assumption with the broker.
+// emulation, which could share a wrong assumption with the broker.
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// What keeps a node's start short (decision 0007). These tests check the causes, and measure no time.
+// What keeps a node's start short (see scripts/bundle.mjs). These tests check the causes, and measure no time.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import {

@@ -149,7 +149,7 @@ function failing(name: string, fault: FaultRule, before: PairScript): Workload {
 
 const COMMIT = journaling("short", "commit", (world, t) => appendVia("journal", world, t));
 
-/** Workloads in which two logs share the journal of their log directory (decision 0031). */
+/** Workloads in which two logs share the journal of their log directory. */
 export const JOURNAL_WORKLOADS: readonly Workload[] = [
   COMMIT,
   {

@@ -11,7 +11,7 @@ import { kafkaClient, kafkaClientWith, readTopic } from "../../support/kafkajs-l
 import { SmallFileSystem, whyNoSmallFileSystem } from "../../support/small-file-system.ts";
 import { retryUntilSuccess, until } from "../../support/until.ts";
 
-// Disks that are really full. Each one holds the metadata log too (decision 0032).
+// Disks that are really full. Each one holds the metadata log too.
 
 const MIB = 1024 * 1024;
 const DISK_BYTES = 16 * MIB;

@@ -467,7 +467,7 @@ export class Workload {
   }
 
   /**
-   * The last two runs: one creates the reserves (decision 0032). The next shrinks them, releases one
+   * The last two runs: one creates the reserves. The next shrinks them, releases one
    * while its disk is full, and restores it.
    */
   async #reserveRuns(): Promise<void> {

@@ -9,7 +9,7 @@ import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { checkReplicas, PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
-// Replicas whose log directory runs on its reserve (decision 0032).
+// Replicas whose log directory runs on its reserve.
 
 const NO_SPACE = { kind: "error", code: "ENOSPC" } as const;
 

@@ -1,4 +1,4 @@
-// What a supervisor and its owner, the process that started it, call on each other (decision 0036).
+// What a supervisor and its owner, the process that started it, call on each other.
 import type { BrokerAddress } from "../../../timeline/job.ts";
 import type { AuditOptions } from "../../../audit/checks/results/types.ts";
 import type { EvidenceDestination } from "../../../timeline/files.ts";

@@ -82,7 +82,7 @@ type State =
   | { readonly kind: "closed" };
 
 /**
- * The authentication state of one connection to a SASL listener (decision 0027).
+ * The authentication state of one connection to a SASL listener.
  *
  *     awaiting-handshake → awaiting-token ⇄ evaluating → authenticated
  *                                ↑───── re-authentication ─────┘

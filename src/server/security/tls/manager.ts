@@ -25,7 +25,7 @@ export interface ListenerTls {
 }
 
 /**
- * The keys and certificates of a node's listeners (decision 0026).
+ * The keys and certificates of a node's listeners.
  *
  * As in Kafka (KIP-226), a client listener reloads its stores when one of their configs is altered,
  * even to the same value. Open connections are not affected.
