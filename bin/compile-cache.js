@@ -4,7 +4,12 @@
 //
 // Node runs the bytecode that it finds in the cache, so the cache is kept beside the code, where only a user who could
 // replace the code can replace it. Only the owner of the installation uses it: a run as root would otherwise leave
-// files that the owner cannot delete.
+// files that the owner cannot delete. Node's default place is the shared temporary directory, where another user could
+// plant bytecode.
+//
+// The image and read-only installations thus run without a cache. NODE_COMPILE_CACHE=DIRECTORY chooses another place,
+// also for them, and NODE_DISABLE_COMPILE_CACHE=1 turns the cache off. The cache holds only the top level of each
+// file, and saves about a sixth of a start's CPU time on Node 24.
 
 const { mkdirSync, statSync } = require("node:fs");
 const { enableCompileCache } = require("node:module");

@@ -4,7 +4,18 @@
 //   dist/lib      the library's entry points, which run in the user's process
 //   dist/console  the web console's pages, which run in a browser
 //
-// The packages in EXTERNAL_PACKAGES are loaded from node_modules. Every other package is bundled.
+// The packages in EXTERNAL_PACKAGES are loaded from node_modules. Every other package is bundled, in the version of
+// our lock file. npm ignores the lock file and the `overrides` of a dependency, so only bundling protects users from a
+// transitive dependency that drops Node 20. The licenses go to dist/bin/THIRD-PARTY-NOTICES.txt, with the text in
+// scripts/licenses for a package that lacks its own.
+//
+// Tests start and kill brokers often, so a broker should serve its first request within 400 ms. Loading its hundreds of
+// modules one by one would take most of that. Libraries that only some configurations need, such as gRPC, those for TLS,
+// prom-client and fastify, are imported lazily. A slow machine with Node 20, which compiles 3 MB of JavaScript at every
+// start, misses the goal.
+//
+// We ship no V8 code cache. It would have 8 MB, fit only the Node release and the platform that built it, and need the
+// broker as one script. See bin/compile-cache.js instead.
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -30,7 +41,8 @@ const PROGRAMS = {
 
 /**
  * The entry points that contain the broker. They get a build of their own, because esbuild makes a chunk for each set of
- * entry points that share code: with the tools, a node would load over 50 files, and not 15.
+ * entry points that share code: with the tools, a node would load over 50 files, and not 15. The code that both builds use,
+ * about 1.4 MB, is there twice.
  */
 const BROKER_ENTRIES = new Set(["broker", "embedded-broker", "lab-worker"]);
 
@@ -109,7 +121,10 @@ function bundleForwarder() {
   });
 }
 
-/** Builds CommonJS without `import()` or `import.meta`, because jest supports neither by default. */
+/**
+ * Builds CommonJS without `import()` or `import.meta`, because jest supports neither by default. The ES module entry
+ * points only re-export it, so there is one `ClusterError` class.
+ */
 async function bundleLibrary() {
   const bundle = await build({
     ...common,

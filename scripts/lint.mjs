@@ -1,5 +1,7 @@
 // Lints the given paths, or everything, and checks the types of the source.
 // Of the compiler's errors outside src, only those about an import count: tests need no types.
+// oxlint-tsgolint runs the typescript-eslint rules and reports type errors in one pass, where ESLint and tsc would each
+// check the whole project. tsc only emits the declarations.
 import { spawnSync } from "node:child_process";
 
 /** The codes for a module that cannot be found, and for a name that a module does not export. */

@@ -1,5 +1,10 @@
 // The npm package. `files` in package.json selects its contents. It is packed from a temporary copy of
-// them, because its manifest differs from the repository's.
+// them, because its manifest differs from the repository's. That one lists every package that `src` imports as a
+// dependency, where readers, Dependabot and `npm audit --omit=dev` look for them. If the published one did too, every
+// user would install about 35 MB that Holdfast never loads.
+//
+// A user's `npm audit` does not see the bundled packages, and a fix in one needs a new release of Holdfast. The SBOM of
+// each release lists them, from esbuild's record of its inputs, and the workflow advisories.yml scans that list every day.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";

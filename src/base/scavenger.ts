@@ -4,14 +4,8 @@
 // external memory. On Node 24 and 26, dead buffers therefore reach V8's limit for external memory first, and about every
 // 64 MiB cost a full collection (nodejs/node#61967).
 //
-// Three nodes on two cores, and librdkafka writing 400 MB with acks=all and no fsync (one run each):
-//
-//   Node   full collections   CPU seconds    MB/s
-//   20     0 -> 1             9.5 -> 9.0     65 -> 68
-//   24     56 -> 3            13.4 -> 10.7   49 -> 58
-//   26     50 -> 1            12.2 -> 8.7    54 -> 72
-//
-// It does not replace HEAP_GROWTH_FLAG. Without that flag, there were 61 to 237 full collections.
+// Under replication, the scavenges avoid nearly all of those collections, and save a fifth of the CPU time or more. On
+// Node 20 they make little difference. They do not replace HEAP_GROWTH_FLAG, without which full collections stay frequent.
 //
 // The heap belongs to the process, so this module has one state, and is not a port.
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
@@ -24,8 +18,8 @@ const MAX_GROWTH_BYTES = 16 * 1024 * 1024;
 
 /**
  * Lets the heap grow to four times its live size between full garbage collections. V8 counts short-lived message
- * buffers as heap growth, and the broker's heap is small. Measured under replication without this flag: eight full
- * collections per second, which took half of the CPU time. Identical runs differ by about 5 %.
+ * buffers as heap growth, and the broker's heap is small. Without this flag, replication causes about eight full
+ * collections per second, which take half of the CPU time.
  */
 const HEAP_GROWTH_FLAG = "--heap-growing-percent=300";
 

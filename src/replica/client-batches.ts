@@ -32,7 +32,12 @@ export interface RequestWork {
  * Kafka's LogValidator.
  *
  * Every record is validated, so a compressed batch is always decompressed. Retention and timestamp
- * lookups rely on the max timestamp in the batch header, and some clients set it wrongly.
+ * lookups rely on the max timestamp in the batch header, and some clients set it wrongly: older versions
+ * of Sarama leave it at -1, and kafka-go can set it to the last record's timestamp. Consumers and
+ * compaction rely on the offset deltas.
+ *
+ * A compressed batch therefore costs the leader about twice the CPU time that trusting its header would.
+ * Followers and consumer fetches do not decompress. A correction rewrites only the header and the CRC.
  */
 export class ClientBatches {
   readonly #clock: Clock;

@@ -122,7 +122,9 @@ interface MutableTopic extends HostedTopic {
  * This broker's partitions, indexed by topic name and id.
  *
  * A partition can be deferred: it is then created on the first `get`, or by `createDeferred`, and
- * appears in its topic's `partitions` only from then on.
+ * appears in its topic's `partitions` only from then on. For that fraction of a second, DescribeLogDirs
+ * and the per-partition metrics omit it. An empty log needs no disk access, so it can be created in the
+ * middle of a request.
  */
 export class HostedTopics {
   readonly #byName = new Map<string, MutableTopic>();

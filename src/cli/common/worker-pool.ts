@@ -17,7 +17,10 @@ export interface WorkerProgram {
   readonly execArgv: readonly string[];
 }
 
-/** A pool of worker processes. Each runs one seed of the simulator at a time. */
+/**
+ * A pool of worker processes. Each runs one seed of the simulator at a time. `tinypool` forks a file of
+ * its own package, so it cannot be bundled.
+ */
 export class WorkerPool<Task extends { readonly seed: number }, Outcome> {
   readonly #idle: ChildProcess[];
   readonly #all: readonly ChildProcess[];

@@ -26,6 +26,11 @@ interface RejectedBatch {
  *
  * A client starts its retries with its oldest unfinished batch, so one rejection tells the two apart,
  * however long the retry takes.
+ *
+ * The rejection cannot be avoided. The first batch may wait at an old leader until the client's request
+ * timeout, so this leader receives the same bytes in both cases. Holding the batch would block
+ * librdkafka, which retries only after all its requests have responses. Kafka's fix (apache/kafka#23234)
+ * protects only empty logs, with an error that is fatal for librdkafka in a recreated topic.
  */
 export class UnknownProducers {
   /** By producer id, oldest first. */

@@ -73,7 +73,7 @@ export interface MetadataPublisher {
   apply(delta: MetadataDelta): Promise<void>;
   /**
    * Does the deferred work that clients need not wait for. Called after each `apply`, once the
-   * image is visible.
+   * image is visible. The next metadata update waits for it, so it never meets a deferred partition.
    */
   finish(): Promise<void>;
 }
@@ -241,7 +241,9 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
 
   /**
    * Returns the task that makes this broker the leader, or none if the partition's creation is
-   * deferred. Deferral keeps clients from waiting for all partitions of a large new topic.
+   * deferred. Deferral keeps clients from waiting for all partitions of a large new topic. They
+   * would wait, because unlike Kafka this broker advertises a new topic's leaders only when it can
+   * serve them, so that a client's next request does not get NOT_LEADER_OR_FOLLOWER.
    */
   #leadOrDefer(
     topic: TopicImage,

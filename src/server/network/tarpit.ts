@@ -30,7 +30,13 @@ export interface TarpitConnection {
  * A misbehaving client reconnects as soon as it is disconnected, and accepting connections is
  * expensive. Delaying the close lets the broker control that rate. Addresses are served
  * round-robin, so a flood from one does not delay the others. A client that leaves on its own does
- * not count against the rate.
+ * not count against the rate: `max.connection.creation.rate` limits those.
+ *
+ * Without the delay, 10,000 such clients raise the p99 latency of the others about fivefold. Cheaper
+ * connections would not help, because accepting and closing them alone doubles the p99 on two cores.
+ *
+ * Only an unverified connection, which has not completed a request yet, can be invalid. A slow client that
+ * has completed one is disconnected only when memory is tight.
  */
 export class Tarpit<T extends TarpitConnection> {
   readonly #clock: Pick<Clock, "nowMs" | "after">;

@@ -32,6 +32,10 @@ const VERSION = "0";
 /**
  * Encodes an offset checkpoint such as `recovery-point-offset-checkpoint` in Kafka's text format,
  * one line per partition.
+ *
+ * An entry has no topic id, which would not tell a new replica from an earlier one of the same topic.
+ * Instead, a new log is used only after the entries under its name are durably gone. An entry thus always
+ * belongs to the directory of that name, whose `partition.metadata` holds the topic id.
  */
 export function encodeOffsetCheckpoint(entries: readonly PartitionOffset[]): Buffer {
   return encodeCheckpoint(

@@ -5,7 +5,11 @@ import { listLogFiles, type LogFiles } from "../format/log-files.ts";
 // The start marker is a file such as `00000000000000004711.start` in a partition directory. Its name
 // says that the segments below that offset were deleted on purpose, so that recovery does not report
 // them as missing. Its content has no meaning: a full disk must be able to delete
-// segments, and unlike a write, a rename needs no free block.
+// segments, and unlike a write, a rename needs no free block. Kafka ignores the file.
+//
+// The marker never causes a deletion, because a file name has no checksum. A full truncation, which
+// restarts the log at another offset, does not rely on it: it first empties the leader epoch checkpoint,
+// and deletes nothing if that fails.
 
 /**
  * Durably moves the start marker to `offset`. Call it before deleting the segments below `offset`, the
@@ -19,7 +23,8 @@ export async function advanceStartMarker(
 ): Promise<void> {
   const markerOffset = (await listLogFiles(disk, directory))?.startMarkerOffset ?? null;
   // A full disk may not even create an empty file, so the first marker is an index of the oldest
-  // segment. If a crash keeps that segment, the index is rebuilt.
+  // segment. If a crash keeps that segment, the index is rebuilt. The marker keeps the index's size,
+  // about 2 MiB for a segment of 1 GiB.
   const from =
     markerOffset === null
       ? `${directory}/${offsetFileName(oldestBaseOffset, ".index")}`
@@ -28,6 +33,7 @@ export async function advanceStartMarker(
     await disk.rename(from, markerPath(directory, offset));
   } catch (error) {
     // There is no index to rename if it was lost, or if the segment is a placeholder.
+    // If even an empty file cannot be created, the deletion waits for space.
     if (!isNotFound(error)) throw error;
     const file = await disk.open(markerPath(directory, offset), { create: true });
     await file.close();

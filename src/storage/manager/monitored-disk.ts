@@ -12,7 +12,12 @@ import { ignore } from "../../base/ignore.ts";
 /**
  * The amount of unsynced data at which a file is written back in the background, like RocksDB's
  * `bytes_per_sync`. Left alone, the kernel writes back hundreds of megabytes at once, and blocks
- * appends for up to half a second meanwhile.
+ * appends for up to half a second meanwhile. RocksDB and PostgreSQL (`backend_flush_after`) use
+ * `sync_file_range`, which Node lacks, so this is an fsync.
+ *
+ * No acknowledgement waits for it, and the log does not learn of it. Injected disk faults apply to it. A
+ * burst that would fit into the page cache competes with its own writeback. It is off with an emulated
+ * page cache, so it makes a real power loss take less data, but not an emulated one.
  */
 export const WRITE_BEHIND_BYTES = 2 * 1024 * 1024;
 

@@ -129,7 +129,10 @@ export function paragraph(prefix: string, text: string, style?: Line["style"]): 
   return { prefix, text, style };
 }
 
-/** Breaks a text between words. Its lines are aligned after the prefix, and none but the first starts at the margin. */
+/**
+ * Breaks a text between words. Its lines are aligned after the prefix, and none but the first starts at the margin.
+ * `wrap-ansi` has no such hanging indent, needs Node 22, and normalizes Unicode, which would alter a quoted key.
+ */
 export function wrap(
   prefix: string,
   text: string,
