@@ -48,6 +48,8 @@ export interface CodeBlock {
   readonly language: string;
   /** The name of the file that the block shows, from `title="NAME"` on the fence. */
   readonly title: string | undefined;
+  /** The name of the file of which the block is an excerpt, from `from="NAME"` on the fence. */
+  readonly from: string | undefined;
   /** The exit code of the block's last command, from `exit=N` on the fence. The default is 0. */
   readonly exitCode: number;
   readonly text: string;
@@ -58,6 +60,7 @@ export function codeBlocksOf(page: string): CodeBlock[] {
   return Array.from(blocks, ([, indent, language, attributes, text]) => ({
     language: language!,
     title: / title="(.+)"/.exec(attributes!)?.[1],
+    from: / from="(.+)"/.exec(attributes!)?.[1],
     exitCode: Number(/ exit=(\d+)/.exec(attributes!)?.[1] ?? 0),
     text: text!.replace(new RegExp(`^${indent!}`, "gm"), ""),
   }));

@@ -2,9 +2,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { codeBlocksOf } from "../support/markdown.ts";
+import { codeBlocksOf, linksOf } from "../support/markdown.ts";
 
 const EXAMPLE = "examples/kill-tests";
+const PAGES = ["clusters", "recipes", "client-traps"].map((name) => `docs/testing/${name}.md`);
+const BLOCKS = PAGES.flatMap((page) => codeBlocksOf(page));
 const read = (name: string) => readFileSync(join(EXAMPLE, name), "utf8");
 
 /** Returns the text of each code block that has a file name, by that name. */
@@ -14,15 +16,34 @@ function filesOn(page: string): Record<string, string> {
   );
 }
 
-test("the guide's three pages show exactly the example's files", () => {
-  const names = readdirSync(EXAMPLE).filter((name) => name.endsWith(".js"));
-  const files = Object.fromEntries(names.map((name) => [name, read(name)]));
-  const pages = ["clusters", "recipes", "client-traps"].map((name) => `docs/testing/${name}.md`);
-  const shown = pages.flatMap((page) => Object.entries(filesOn(page)));
-  expect(Object.fromEntries(shown)).toEqual(files);
-  expect(shown).toHaveLength(names.length);
+test("the guide shows a whole file as it is in the example, and only once", () => {
+  const shown = BLOCKS.filter(({ title }) => title !== undefined);
+  for (const { title, text } of shown) expect(text).toBe(read(title!));
+  expect(new Set(shown.map(({ title }) => title)).size).toBe(shown.length);
 });
 
-test.each(["README.md", "docs/testing/start-node.md"])("%s shows the first test", (page) => {
-  expect(filesOn(page)["kill-leader.test.js"]).toBe(read("kill-leader.test.js"));
+test("an excerpt has consecutive lines of its file, apart from their indentation and a gap at each `// …`", () => {
+  const excerpts = BLOCKS.filter(({ from }) => from !== undefined);
+  expect(excerpts).not.toEqual([]);
+  const unindent = (text: string) => text.replace(/^ +/gm, "");
+  for (const { from, text } of excerpts) {
+    let rest = `\n${unindent(read(from!))}`;
+    for (const lines of unindent(text).split("// …\n")) {
+      expect(rest).toContain(`\n${lines}`);
+      rest = rest.slice(rest.indexOf(`\n${lines}`) + lines.length);
+    }
+  }
+});
+
+test("the guide shows each file of the example whole, or links to it", () => {
+  const known = [
+    ...BLOCKS.map(({ title }) => title),
+    ...linksOf(PAGES).map(({ link }) => link.split(`${EXAMPLE}/`)[1]),
+  ];
+  const names = readdirSync(EXAMPLE).filter((name) => name.endsWith(".js"));
+  expect(names.filter((name) => !known.includes(name))).toEqual([]);
+});
+
+test("the README shows the first test", () => {
+  expect(filesOn("README.md")["kill-leader.test.js"]).toBe(read("kill-leader.test.js"));
 });

@@ -85,6 +85,10 @@ const TRAPS: Record<string, Exposure[]> = {
     ["platformatic", ["retries", "delivery-timeout"], /Raising retries does not help/],
     ["platformatic", ["idempotence", "transactions"], /one at a time/],
   ],
+  "Unsafe defaults": [],
+  // The bugs of these two that advice can expose have their rows in the tables above.
+  "Reported stalls of clients": [],
+  "Other known bugs": [],
 };
 
 /** The corpus's case `franz-go-sequence-reused`. */
