@@ -1,7 +1,6 @@
 // What a call of the kit must do, from the earlier calls alone. The rules come from docs/testing/clusters.md,
-// docs/reference/kill-tests.md, docs/testing/faults.md and docs/broker/durability.md. The model never looks at the
-// cluster or at a clock, so where a race decides, such as that between a session timeout and the next call, it allows
-// each result.
+// docs/testing/faults.md and docs/broker/durability.md. The model never looks at the cluster or at a clock, so where a
+// race decides, such as that between a session timeout and the next call, it allows each result.
 import type { ClusterProfile, NodeRole } from "../../../src/index.ts";
 
 /** A reason for which a call may reject. */
