@@ -121,6 +121,7 @@ export class Compaction {
     }
   }
 
+  /** A send with an unknown outcome may have taken effect, but not one that the broker rejected or its producer aborted. */
   #mayHaveTakenEffect(send: Send): boolean {
     const { cluster, transactions } = this.#facts;
     if (send.outcome === "pending") return true;

@@ -306,6 +306,8 @@ export class Consumers {
   /**
    * Moves the fetch offset to the start of the first batch if the client may have consumed a part of that batch before.
    * kafka-go then fetches from the middle of the batch. The same fetch by a client that discarded the part skips records.
+   * If a client's ApiVersions requests do not rule out kafka-go, its seek into such a batch is therefore not reported. And if
+   * kafka-go commits the part and never fetches again, it looks like a client that has committed too far, which is `skipped`.
    */
   #resumePartialBatch({ clientId }: FetchEvent, fetched: FetchedPartition): FetchedPartition {
     if (this.#clients.discardsPartialBatches(clientId)) return fetched;
