@@ -24,7 +24,7 @@ export interface KnownEntry {
   readonly reason: string;
 }
 
-/** The kinds of fault that an entry can name, in the order in which they are printed. docs/reference/findings.md defines each. */
+/** The kinds of fault that an entry can name, in the order in which they are printed. docs/testing/ci.md defines each. */
 export const FAULT_CLASSES = [
   "sigkill",
   "sigterm",

@@ -22,7 +22,7 @@ class Driver:
 
     def open(self, config):
         # Keep the default reconnect.backoff.max.ms. With 200, a consumer that is validating its position when the
-        # leader is killed can retry that broker for over a minute without requesting metadata (docs/reference/findings.md).
+        # leader is killed can retry that broker for over a minute without requesting metadata (docs/testing/client-traps.md).
         config = json.loads(config)
         self.values = []
         self.producer = Producer({**config, "enable.idempotence": True})

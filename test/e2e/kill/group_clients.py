@@ -36,7 +36,7 @@ BASE = {
     "bootstrap.servers": bootstrap,
     "reconnect.backoff.ms": 20,
     "reconnect.backoff.max.ms": 100,
-    # With so short a backoff, a consumer may not request metadata after a leader kill (docs/reference/findings.md).
+    # With so short a backoff, a consumer may not request metadata after a leader kill (docs/testing/client-traps.md).
     "topic.metadata.refresh.interval.ms": 1000,
     "retry.backoff.ms": 20,
     "socket.timeout.ms": 5000,

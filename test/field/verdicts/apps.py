@@ -95,7 +95,7 @@ def careful_pipeline(protocol="classic"):
     """Commits after each batch, and exits without a commit if a write has failed."""
     producer = Producer(SAFE)
     session = {"heartbeat.interval.ms": 500} if protocol == "classic" else {}
-    # If its first Metadata request is lost, the consumer joins only at the next refresh (docs/reference/findings.md).
+    # If its first Metadata request is lost, the consumer joins only at the next refresh (docs/testing/client-traps.md).
     consumer = Consumer({**CLUSTER, **session, "group.id": "billing", "group.protocol": protocol,
                          "auto.offset.reset": "earliest", "enable.auto.commit": False,
                          "topic.metadata.refresh.interval.ms": 10000})

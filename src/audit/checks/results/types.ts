@@ -1,7 +1,7 @@
 import type { FaultKind } from "../../../faults/model/faults.ts";
 import type { Library } from "./cause.ts";
 
-/** The kinds of finding, in the order in which a report lists them. docs/reference/findings.md defines each. */
+/** The kinds of finding, in the order in which a report lists them. docs/testing/findings.md defines each. */
 export const FINDING_KINDS = [
   "missing",
   "wrong-output",
@@ -74,7 +74,7 @@ export const VERDICTS = ["passed", "failed", "inconclusive"] as const;
 
 /**
  * What has become of an accepted input that has not arrived. A run with a `missing` or `stalled` input fails, and one
- * with an `undecided` input cannot pass. docs/reference/verdict.md defines each term.
+ * with an `undecided` input cannot pass. docs/testing/verdict.md defines each term.
  */
 export type AbsenceTerm = (typeof ABSENCE_TERMS)[number];
 export const ABSENCE_TERMS = [

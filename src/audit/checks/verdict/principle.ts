@@ -4,7 +4,7 @@ import type { Cause } from "../results/cause.ts";
 import { EVENTS } from "../results/non-delivery.ts";
 import type { FindingKind } from "../results/types.ts";
 
-/** The principles, each with the kinds of finding that its breach can give. docs/reference/findings.md defines them. */
+/** The principles, each with the kinds of finding that its breach can give. docs/testing/findings.md defines them. */
 export const PRINCIPLES = {
   "output-first": ["missing", "abandoned"],
   "repeatable-work": ["missing"],

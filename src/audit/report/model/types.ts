@@ -164,7 +164,7 @@ export interface Doubt {
 
 /** Something that is worth knowing, such as a config that could lose records, or records that could not be checked. */
 export interface Warning {
-  /** `run` is about the run itself, such as the restart of a process. docs/reference/findings.md lists the others. */
+  /** `run` is about the run itself, such as the restart of a process. docs/testing/findings.md lists the others. */
   readonly code: CodedWarning["code"] | "run";
   readonly message: string;
   /** A warning about clients has their topics, their ids and, if one is due, a fix. */
