@@ -48,6 +48,8 @@ export class LayeredConfig {
   readonly dynamic: DynamicLayers;
   #values: BrokerValues | null = null;
   #given: ConfigLayer | null = null;
+  /** DescribeConfigs needs the same lists for each of its topics. */
+  readonly #synonyms = new Map<string, readonly Synonym[]>();
 
   constructor(config: BrokerConfig, dynamic: DynamicLayers = NO_DYNAMIC_CONFIG) {
     this.config = config;
@@ -87,6 +89,12 @@ export class LayeredConfig {
 
   /** Lists the values of a key and its synonyms in every source, in order of precedence. */
   synonyms(key: string): readonly Synonym[] {
+    const synonyms = this.#synonyms.get(key) ?? this.#listSynonyms(key);
+    this.#synonyms.set(key, synonyms);
+    return synonyms;
+  }
+
+  #listSynonyms(key: string): readonly Synonym[] {
     const names = synonymGroupOf(key);
     const layers = [
       {

@@ -146,10 +146,12 @@ export class NameTree<T> {
    */
   changesFor(directory: TreeNode<T>): NameChange<T>[] {
     const touched = new Set<TreeNode<T>>([directory]);
+    const isTouched = (one: TreeNode<T>): boolean => touched.has(one);
     const changes: NameChange<T>[] = [];
-    for (const change of this.#journal.toReversed()) {
+    for (let index = this.#journal.length - 1; index >= 0; index--) {
+      const change = must(this.#journal[index], "Journal index is out of range");
       const directories = dependenciesOf(change);
-      if (!directories.some((one) => touched.has(one))) continue;
+      if (!directories.some(isTouched)) continue;
       for (const one of directories) touched.add(one);
       changes.push(change);
     }
