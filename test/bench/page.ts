@@ -40,9 +40,9 @@ export function tablesOf(rows: readonly Row[]): string {
 }
 
 function summaryOf(results: Results): string {
-  const { date, commit, kafkaVersion, cores, memoryGiB, nodeVersion, javaVersion } = results;
+  const { kafkaVersion, cores, memoryGiB, nodeVersion, javaVersion } = results;
   return [
-    `Measured on ${date} at commit ${commit} against Apache Kafka ${kafkaVersion}, in ${results.durationMinutes} minutes.`,
+    `\`npm run bench\` measured these figures against Apache Kafka ${kafkaVersion}, in ${results.durationMinutes} minutes.`,
     `Clients and brokers shared ${cores} cores and ${memoryGiB} GiB, with Node ${nodeVersion} and Java ${javaVersion}.`,
     "",
     `Each figure is the median of ${results.rounds} rounds, followed by their min and max. The ratio is Holdfast's median divided by Kafka's.`,

@@ -7,7 +7,7 @@ import { KafkaProcess } from "../support/kafka-process.ts";
 import { runProgram } from "../support/programs.ts";
 
 const BUGS = "test/field/bugs";
-/** The folders into which an earlier run by hand has installed dependencies. */
+/** The folders into which a direct call of run.sh has installed dependencies. */
 const INSTALLED = [".venv", "node_modules", "target"];
 
 const names = (await readdir(BUGS, { withFileTypes: true }))

@@ -4,21 +4,14 @@ import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { describeMachine } from "../support/machine.ts";
 import { outputOf } from "../support/programs.ts";
 import { saveFixture } from "../timelines/save.ts";
 import { FIELD_FOLDER, type Variant, variantsOf } from "./support/cases.ts";
 import { flawOf, needsWholePlan, regressionOf, type Result } from "./support/grade.ts";
 import { BUILD } from "./support/library.ts";
-import {
-  queueOf,
-  readScores,
-  SCORE_PAGE,
-  scorePage,
-  summaryOf,
-  unplayedOf,
-  withResult,
-  writeScores,
-} from "./support/scores.ts";
+import { reportOf, SCORE_PAGE, scorePage } from "./support/score-page.ts";
+import { queueOf, readScores, unplayedOf, withResult, writeScores } from "./support/scores.ts";
 import { countOption, readJson, Study } from "./support/study.ts";
 
 const { values, positionals } = parseArgs({
@@ -56,22 +49,24 @@ if (!values.collect) {
 }
 
 // Another shard may have recorded its results in the meantime.
-const current = readScores();
-let scores = { ...current, latest: {} };
+let scores = readScores();
+const played: Record<string, Result> = {};
 for (const variant of variants) {
   const result = resultOf(variant);
   if (result === undefined) continue;
+  played[variant.name] = result;
   scores = withResult(scores, variant, result);
   const regression = regressionOf(recorded.latest[variant.name], result, variant.core);
   if (regression === null || values.quick) continue;
   study.log(`WORSE: ${variant.name}: ${regression}`);
   process.exitCode ??= 1;
 }
-const page = join(study.directory, "score.md");
-writeFileSync(page, scorePage(variants, scores));
-console.info(`\n${summaryOf(variants, scores)}\n\nSee ${page}.`);
+const report = reportOf(variants, played);
+writeFileSync(join(study.directory, "score.md"), `${report}\n`);
+console.info(`\n${report}\n\nSee ${study.directory}.`);
 if (values.record) {
-  writeScores({ ...scores, latest: { ...current.latest, ...scores.latest } });
+  const hasWholeCore = variantsOf("core").every(({ name }) => name in played);
+  writeScores(hasWholeCore ? { ...scores, machine: describeMachine() } : scores);
   writeFileSync(SCORE_PAGE, scorePage(variantsOf("all"), readScores()));
 }
 if (values.timelines)

@@ -36,12 +36,13 @@ test.each([
 ])("the comparison and its page report: %s", (problem, apache, profile, safe) => {
   const runs = { apache, profile, durable: safe };
   expect(problemsOf(runs)).toEqual([expect.stringContaining(problem)]);
-  expect(pageOf(runs)).toContain(problem);
+  expect(pageOf(runs, "2 cores")).toContain(problem);
 });
 
 test("the page leaves a case that Kafka has skipped out of the agreement", () => {
-  const page = pageOf({ apache: SKIPS, profile: LOSES, durable: ASSUMES });
+  const page = pageOf({ apache: SKIPS, profile: LOSES, durable: ASSUMES }, "2 cores");
   expect(page).toContain("| not measured | **5 of 100** | 0 of 100, assumed `failover` |");
+  expect(page).toContain("measured both parts on 2 cores,");
   expect(page).toContain("in 0 of the 0 measured cases");
 });
 

@@ -1,15 +1,17 @@
 // Compares Holdfast with Apache Kafka, and writes the page. The part "loss" runs examples/failure-scenarios on
 // Apache Kafka and on both profiles. The part "recovery" runs stock clients on Apache Kafka and on the kafka profile.
 //
-//   npm run bundle && node --import tsx test/e2e/fidelity/main.ts [--results DIRECTORY] [--part PART] [--only CLUSTER]...
+//   npm run bundle && node --import tsx test/e2e/fidelity/main.ts [--results DIRECTORY] [--part PART] [--only CLUSTER]... [--page-only]
 //
 // With --part, the other part of the page stays as it is. With --only, the other clusters' results are those that
-// the directory already has. The exit code is 1 if the comparison finds a problem.
+// the directory already has. --page-only measures nothing, and uses the directory's results for every cluster. Run it
+// on the machine that measured them, because the page names the hardware. The exit code is 1 if the comparison finds a problem.
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
 import { must } from "../../../src/base/assert.ts";
 import type { ClusterOptions } from "../../../src/index.ts";
+import { describeMachine } from "../../support/machine.ts";
 import { type ClusterName, CLUSTERS, problemsOf } from "./comparison.ts";
 import { runExample } from "./example.ts";
 import { pageOf } from "./page.ts";
@@ -25,10 +27,11 @@ const { values } = parseArgs({
     results: { type: "string", default: "test-results/fidelity" },
     part: { type: "string", multiple: true, default: [...PARTS] },
     only: { type: "string", multiple: true, default: [...CLUSTERS] },
+    "page-only": { type: "boolean", default: false },
   },
 });
 const parts = choicesOf("--part", values.part, PARTS);
-const clusters = choicesOf("--only", values.only, CLUSTERS);
+const clusters = values["page-only"] ? [] : choicesOf("--only", values.only, CLUSTERS);
 
 await mkdir(values.results, { recursive: true });
 if (parts.includes("loss")) await compareLoss();
@@ -41,7 +44,7 @@ async function compareLoss(): Promise<void> {
     profile: await runOn("profile"),
     durable: await runOn("durable"),
   };
-  await updatePage({ loss: `${pageOf(runs)}\n` });
+  await updatePage({ loss: `${pageOf(runs, describeMachine())}\n` });
   report(problemsOf(runs));
 }
 
@@ -67,7 +70,7 @@ async function runTrials(options: ClusterOptions): Promise<Outcome[]> {
   return outcomes;
 }
 
-/** Measures and saves a cluster's result, or reads the saved one if --only leaves the cluster out. */
+/** Measures and saves a cluster's result, or reads the saved one if --only or --page-only leaves the cluster out. */
 async function resultOf<T>(
   part: string,
   cluster: ClusterName,

@@ -1,9 +1,9 @@
-// The study "What Holdfast has found". README.md describes the stages.
+// The study of current releases. README.md describes the stages.
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { checkWords, chosenOf, countOption, Study, targetsOption } from "../support/study.ts";
-import { currentFoundPage, FOUND_PAGE } from "./support/page.ts";
+import { BUGS_PAGE, currentBugsPage } from "./support/page.ts";
 import { loadProgram, type Program, programNames } from "./support/programs.ts";
 import { confirm } from "./support/confirm.ts";
 
@@ -27,7 +27,7 @@ const stages = chosenOf(positionals, STAGES) ?? STAGES;
 if (stages.includes("confirm"))
   for (const name of chosenOf(positionals, programNames()) ?? programNames())
     await study.attempt(name, () => confirmFindings(loadProgram(name)));
-if (stages.includes("page")) writeFileSync(FOUND_PAGE, currentFoundPage());
+if (stages.includes("page")) writeFileSync(BUGS_PAGE, currentBugsPage());
 
 async function confirmFindings(program: Program): Promise<void> {
   const findings = program.findings.filter((each) =>

@@ -30,7 +30,7 @@ const variant = z.discriminatedUnion("verdict", [
     cause: z.string(),
     /** The cause codes that say so. Empty if Holdfast has none that does. */
     causeCodes: z.array(z.string()),
-    /** Set if the case is for `explore`: the result so far. */
+    /** Set if the case is for `explore`: whether an exploration finds the mistake. */
     exploration: z.enum(["found", "missed"]).optional(),
   }),
 ]);
@@ -39,7 +39,9 @@ const caseFile = z.strictObject({
   title: z.string(),
   /** The public reports of its bug. */
   reports: z.array(z.url()).default([]),
-  /** Whether its author knew nothing of the scenarios, and Holdfast had never run on it before its first score. */
+  /** The released client or framework that has the bug, such as "sarama 1.48.0". It gives the case a row in docs/studies/client-bugs.md. */
+  component: z.string().optional(),
+  /** Whether the case was committed before Holdfast first ran on it. */
   blind: z.boolean().default(false),
   /** Folders, relative to the case, whose files it has too. */
   include: z.array(z.string()).default([]),

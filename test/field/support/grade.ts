@@ -43,7 +43,7 @@ export interface Result extends Grade {
   readonly seconds: number;
   /** The CPU time of Holdfast, its brokers and the application, without the database. */
   readonly cpuSeconds: number;
-  /** The steps in their order, as "NAME RESULT SECONDS". Absent in the recorded results from before steps were timed. */
+  /** The steps in their order, as "NAME RESULT SECONDS". Some recorded results lack them. */
   readonly steps?: readonly string[] | undefined;
   /** The commit of the build that was scored. */
   readonly commit: string;

@@ -100,9 +100,3 @@ export function describeReplay(result: Replay): string {
   if (verdict === "failed" && !showsHarm(result)) parts.push("which the truth does not confirm");
   return reason === null ? parts.join(", ") : `${parts.join(", ")}. ${reason}`;
 }
-
-/** Returns a plan as JSON with one line for each step. */
-export function planTextOf({ steps, ...rest }: Plan): string {
-  const lines = steps.map((step) => `\n  ${JSON.stringify(step)}`).join(",");
-  return `${JSON.stringify(rest).slice(0, -1)},"steps":[${lines}\n]}`;
-}

@@ -70,18 +70,22 @@ describe("the tables", () => {
 describe("the benchmark page", () => {
   const page = readFileSync(PAGE, "utf8");
 
-  test("gets the results and their commit, and keeps its own text", () => {
+  test("has the saved results (npm run bench -- --page-only)", () => {
+    const saved = JSON.parse(readFileSync("test/bench/results.json", "utf8")) as Results;
+    expect(page).toBe(withResults(page, saved));
+  });
+
+  test("gets the results and their machine, and keeps its own text", () => {
     const written = withResults(page, RESULTS);
-    expect(written).toContain(
-      "Measured on 2027-01-02 at commit 0123abcd against Apache Kafka 4.3.1",
-    );
+    expect(written).toContain("against Apache Kafka 4.3.1, in 17 minutes.");
+    expect(written).toContain("2 cores and 8 GiB, with Node 20.19.0 and Java 17.0.2");
     expect(written).toContain("| One node | ms | 2 (1–3) | 5 (4–6) | 0.40 |");
     expect(written.startsWith("# Benchmarks\n")).toBe(true);
     expect(written.endsWith(page.slice(page.indexOf("## Method")))).toBe(true);
   });
 
   test("keeps nothing of earlier results", () => {
-    const earlier = withResults(page, { ...RESULTS, commit: "ffffffff", rows: [] });
+    const earlier = withResults(page, { ...RESULTS, cores: 64, rows: [] });
     expect(withResults(earlier, RESULTS)).toBe(withResults(page, RESULTS));
   });
 

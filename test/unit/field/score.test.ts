@@ -9,14 +9,8 @@ import { ABSENCE_TERMS } from "../../../src/audit/checks/results/types.ts";
 import type { RunReport, Verdict } from "../../../src/index.ts";
 import { variantsOf, writeVariant } from "../../field/support/cases.ts";
 import { gradeOf, needsWholePlan, regressionOf, type Result } from "../../field/support/grade.ts";
-import {
-  queueOf,
-  readScores,
-  SCORE_PAGE,
-  scorePage,
-  unplayedOf,
-  withResult,
-} from "../../field/support/scores.ts";
+import { reportOf, SCORE_PAGE, scorePage } from "../../field/support/score-page.ts";
+import { queueOf, readScores, unplayedOf, withResult } from "../../field/support/scores.ts";
 import { checkReport } from "../../field/support/truth-reporter.ts";
 import type { Truth } from "../../field/support/truth.ts";
 
@@ -216,36 +210,33 @@ describe("a grade", () => {
   });
 });
 
+const NO_SCORES = { latest: {}, first: {}, machine: "2 cores" };
+
 test.each([
-  [true, "| Blind, in their first run | 1 of 1 | 0 of 1 |"],
-  [false, "| Blind, in their first run | 0 of 0 | 0 of 0 |"],
+  [true, "| Re-enactments of reported bugs | Default `run` | 0 of 1 |"],
+  [false, "| Re-enactments of reported bugs | Default `run` | 0 of 0 |"],
 ])("a later result replaces a miss, except in the blind totals (blind: %s)", (blind, row) => {
   const variant = { ...FAULTY, blind };
-  const scores = withResult({ latest: {}, first: {} }, variant, MISSED);
+  const scores = withResult(NO_SCORES, variant, MISSED);
   expect(scorePage([variant], scores)).toContain("| `inbox/commit` | missed |");
   const page = scorePage([variant], withResult(scores, variant, FOUND));
   expect(page).not.toContain("inbox/commit");
-  expect(page).toContain("| All | 1 of 1 | 1 of 1 |");
+  expect(page).toContain("| 1 of 1 | 1 of 1 | 1 of 1 | 0 of 0 | 0 | 0 |");
   expect(page).toContain(row);
 });
 
-test("the page names a variant with a wrong cause, and counts the unplayed variants", () => {
-  const scores = withResult({ latest: {}, first: {} }, FAULTY, { ...FOUND, hasRightCause: false });
-  const page = scorePage([CORRECT, FAULTY], scores);
-  expect(page).toContain("wrong cause:** `inbox/commit`.");
-  expect(page).toContain("duplicated records:** none.");
-  expect(page).toContain("1 of 2 variants have no result");
+test("a variant that is marked as blind after its first result does not count as blind", () => {
+  const scores = withResult(NO_SCORES, FAULTY, MISSED);
+  expect(withResult(scores, { ...FAULTY, blind: true }, FOUND).first).toEqual({});
 });
 
-test.each([
-  [["b", "b", "b", "b"], "come from build `b`.**\n"],
-  [["b", "a", "b", "a"], "come from builds `a`, `b`.**\n"],
-  [["c", "c", "a", "b"], "build `c`.** Another 2 variants are scored. All of their results"],
-  [["c", "c", "c", "b"], "build `c`.** Another 2 variants are scored. 1 of their results"],
-])("the page names the builds of two core results and two others: %j", (commits, text) => {
-  const variants = commits.map((_, index) => ({ ...FAULTY, name: `${index}`, core: index < 2 }));
-  const latest = Object.fromEntries(commits.map((commit, index) => [index, { ...FOUND, commit }]));
-  expect(scorePage(variants, { latest, first: {} })).toContain(text);
+test("the report names a variant with a wrong cause or wrong counts, and counts the unplayed variants", () => {
+  const reportWith = (flaw: Partial<Result>) =>
+    reportOf([CORRECT, FAULTY], { [FAULTY.name]: { ...FOUND, ...flaw } });
+  expect(reportWith({})).toContain("| 1 of 2 |");
+  expect(reportWith({})).not.toContain("inbox/commit");
+  expect(reportWith({ hasRightCause: false })).toContain("wrong cause:** `inbox/commit`.");
+  expect(reportWith({ hasTrueCounts: false })).toContain("duplicated records:** `inbox/commit`.");
 });
 
 test("of the unplayed variants, one whose kind has been quick comes first", () => {

@@ -1,13 +1,14 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { CLIENT_BUGS } from "../../../src/audit/report/advice/client-bug-table.ts";
 import type { Plan, RunReport, Verdict } from "../../../src/index.ts";
 import { type Replay, replay } from "../../field/support/replay.ts";
+import type { Result } from "../../field/support/grade.ts";
 import {
-  currentFoundPage,
+  BUGS_PAGE,
+  currentBugsPage,
   type Entry,
-  FOUND_PAGE,
-  foundPage,
-  type Run,
+  findingRowsOf,
 } from "../../field/study/support/page.ts";
 import type { Program } from "../../field/study/support/programs.ts";
 
@@ -53,50 +54,45 @@ describe("a replay", () => {
   });
 });
 
-describe("the page about what Holdfast has found", () => {
-  const pageOf = (holdfast: Replay | undefined, kafka?: Replay, extra?: Partial<Entry>): string => {
-    const program = { name: "a", title: "A", version: "1", config: "Safe." } as Program;
+describe("the page about bugs in clients", () => {
+  const rowsOf = (holdfast: Replay | undefined, kafka?: Replay, extra?: Partial<Entry>) => {
+    const program = { name: "a", variant: { name: "study-a/release" } } as Program;
     const texts = { id: "b", title: "It loses", seen: "Loss.", cause: "A typo." };
-    const plan = planOf("lost-ack");
-    const bug: Entry = { ...texts, class: "bug", foundBy: "run", plan, program, holdfast, kafka };
-    const run: Partial<Run> = {
-      program,
-      outcome: "found",
-      errors: ["missing dual-write"],
-      commit: "c",
-    };
-    return foundPage([run as Run], [{ ...bug, ...extra }]);
+    const bug: Entry = { ...texts, class: "bug", program, holdfast, kafka, ...extra };
+    const run: Partial<Result> = { outcome: "found", errors: ["missing dual-write"] };
+    return findingRowsOf(bug, { "study-a/release": run as Result });
   };
 
-  test.each([
-    [{ error: "missing dual-write" }, 1],
-    [{ error: "missing ids-not-visible" }, 0],
-    [{}, 0],
-  ])("credits the default run only with a bug whose error it had (%j)", (extra, count) => {
-    expect(pageOf(LOST, LOST, extra)).toContain(`found ${count} of these 1 bugs unaided`);
+  test("is what the results generate (npm run study:programs -- page)", () => {
+    expect(readFileSync(BUGS_PAGE, "utf8")).toBe(currentBugsPage());
   });
 
-  test("is what the results generate (npm run study:programs -- page)", () => {
-    expect(readFileSync(FOUND_PAGE, "utf8")).toBe(currentFoundPage());
+  test("has each anchor that a message names", () => {
+    const anchors = CLIENT_BUGS.flatMap(({ source }) => source.split("client-bugs.md#")[1] ?? []);
+    const page = currentBugsPage();
+    expect(anchors).not.toEqual([]);
+    expect(anchors.filter((anchor) => !page.includes(`<a id="${anchor}">`))).toEqual([]);
+  });
+
+  test.each([
+    [{ error: "missing dual-write" }, "Found"],
+    [{ error: "missing ids-not-visible" }, "Missed"],
+    [{}, "Missed"],
+  ])("credits the default run only with a bug whose error it had (%j)", (extra, cell) => {
+    expect(rowsOf(LOST, LOST, extra)[0]).toContain(cell);
   });
 
   test.each([undefined, PASSED, { ...LOST, confirmed: [] }])(
-    "has no report of a bug whose replay did no harm (%#)",
+    "has no row for a bug whose replay did no harm (%#)",
     (holdfast) => {
-      expect(pageOf(holdfast)).toContain("## Seen, but not confirmed");
-      expect(pageOf(holdfast)).not.toContain("###");
+      expect(rowsOf(holdfast, LOST)).toEqual([]);
     },
   );
 
-  test.each([
-    [LOST, "| Reproduced |"],
-    [{ ...LOST, confirmed: ["stalled"] }, "| Not reproduced |"],
-    [PASSED, "| Not reproduced |"],
-    [NOT_RUN, "| Not run |"],
-  ] as const)(
-    "claims a reproduction on Apache Kafka only for the same harm (%#)",
-    (kafka, cell) => {
-      expect(pageOf(LOST, kafka)).toContain(cell);
+  test.each<Replay | undefined>([undefined, { ...LOST, confirmed: ["stalled"] }, PASSED, NOT_RUN])(
+    "has no row for a bug that has not done the same harm on Apache Kafka (%#)",
+    (kafka) => {
+      expect(rowsOf(LOST, kafka)).toEqual([]);
     },
   );
 });

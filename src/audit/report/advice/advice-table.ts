@@ -9,7 +9,6 @@ import type { Principle } from "../../checks/verdict/principle.ts";
 
 // The words for each change. A change is listed only if it has repaired an application of the corpus, which
 // test/unit/audit/report/advice/advice-evidence.test.ts names. A config's name appears only if that library's source has it.
-// docs/studies/clients.md shows which faults these settings have survived.
 
 /** How one library makes a change. */
 export interface Recipe {

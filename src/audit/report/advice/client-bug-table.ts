@@ -20,7 +20,7 @@ export interface ClientBug {
   readonly fixedIn?: readonly [number, number];
   /** The affected versions, in words. */
   readonly versions: string;
-  /** The URL of the bug's public report, or else the section of our study that describes the bug. */
+  /** The URL of the bug's public report, or else its row in our table of bugs. */
   readonly source: string;
   /** The fault and the symptom, as a sentence. */
   readonly symptom: string;
@@ -39,7 +39,7 @@ const TRANSACTION_APIS = new Set([
   "TxnOffsetCommit",
   "EndTxn",
 ]);
-const STUDY = "see Holdfast's repository, at docs/studies/found.md";
+const STUDY = "see Holdfast's repository, at docs/studies/client-bugs.md";
 const FOLLOW_UP_MS = 2_000;
 const NODE_FAULTS = new Set(["kill", "power-off", "stop"]);
 

@@ -41,7 +41,7 @@ ${tableOf(["Fault of the leader", "Client", LABELS.apache, LABELS.profile], line
 - **Only the leader fails.** Its node is neither the active controller nor a consumer's coordinator. Clients can still reach an isolated node.
 
 Chance decides where some clients recover, so the weekly check fails only if all recover on one cluster and none on the other, and the
-[differences from Kafka](../reference/differences.md) do not list the case. This command measures only this table:
+[differences from Kafka](../reference/differences.md) do not list the case. To measure only this table:
 
 \`\`\`sh
 npm run bundle && node --import tsx test/e2e/fidelity/main.ts --part recovery

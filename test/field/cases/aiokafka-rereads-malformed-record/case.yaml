@@ -10,6 +10,6 @@ variants:
     harm: [blocked]
     cause: The position does not advance past a record whose deserializer raises.
     causeCodes: [blocked]
-    note: Reproduced by hand with one record that is not JSON.
+    note: The bug shows with one record that is not JSON.
   fixed:
     verdict: passed

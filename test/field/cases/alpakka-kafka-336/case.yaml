@@ -16,7 +16,7 @@ variants:
       A substream closes after a rebalance that has returned its partition. Its buffer is dropped,
       and the next substream starts at the consumer's position and commits past those records.
     causeCodes: [committed-without-output, committed-without-fault, committed-after-rebalance]
-    note: "Reproduced by hand: a rebalance during a backlog, while each request takes 50 ms."
+    note: "Trigger: a rebalance during a backlog, while each request takes 50 ms."
   fixed:
     verdict: passed
     note: >-

@@ -12,6 +12,7 @@ variants:
     harm: [missing]
     cause: The process crashes right after an automatic commit. The committed records are still in the queue of the writer.
     causeCodes: [exited-after-commit]
+    note: The crash must follow the commit within the 0.3 s of a bulk write, so a slow commit hides the bug.
   fixed:
     verdict: passed
     note: It stores each offset after the work.

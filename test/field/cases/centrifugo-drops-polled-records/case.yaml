@@ -9,6 +9,6 @@ variants:
     harm: [missing]
     cause: Records that do not fit into the buffer are dropped, and a later commit passes them.
     causeCodes: [committed-without-fault, committed-without-output]
-    note: Reproduced by hand with 2,000 waiting records in one partition.
+    note: The bug shows with 2,000 waiting records in one partition.
   fixed:
     verdict: passed

@@ -12,7 +12,7 @@ variants:
     harm: [missing, stalled]
     cause: After an exception between claiming the only consumer and the first read, the consumer is never returned to its pool.
     causeCodes: [silent-without-output, silent-after-error]
-    note: "Reproduced by hand: the database rejects new connections for seven seconds."
+    note: "Trigger: the database rejects new connections for seven seconds."
   fixed:
     verdict: passed
     note: >-

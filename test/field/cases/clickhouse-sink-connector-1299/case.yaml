@@ -14,7 +14,7 @@ variants:
     harm: [missing]
     cause: The task commits records that are only in the queue of its writer thread, and the process then ends.
     causeCodes: [exited-after-commit]
-    note: "Reproduced by hand: SIGTERM four seconds after the start."
+    note: "Trigger: SIGTERM four seconds after the start."
   fixed:
     verdict: passed
     note: >-

@@ -9,7 +9,7 @@ variants:
     harm: [missing, stalled]
     cause: The Snappy library is not installed. The consumer stops at the first batch that is compressed with Snappy, and logs no error.
     causeCodes: [blocked]
-    note: Reproduced by hand with 100 records that are compressed with Snappy.
+    note: The bug shows with 100 records that are compressed with Snappy.
   fixed:
     verdict: passed
     edits:

@@ -1,4 +1,5 @@
 title: franz-go reuses a sequence number, so the broker acknowledges a record without storing it
+component: franz-go 1.20.6
 reports: ["https://github.com/twmb/franz-go/issues/1217"]
 truth:
   inputs: stdout:accepted (\S+)

@@ -9,6 +9,6 @@ variants:
     harm: [missing]
     cause: When the producer's queue is full, the application drops the output record, and still commits the offset of its input.
     causeCodes: [committed-without-fault, committed-without-output]
-    note: Reproduced by hand with 250,000 waiting records in one partition.
+    note: The bug shows with 250,000 waiting records in one partition.
   fixed:
     verdict: passed

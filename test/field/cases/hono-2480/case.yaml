@@ -11,7 +11,7 @@ variants:
     harm: [missing]
     cause: Auto-commit passes a command whose forwarded record has not been acknowledged, and the process then ends.
     causeCodes: [exited-after-commit]
-    note: "Reproduced by hand: the internal topic rejects records for six seconds, and the process is killed."
+    note: "Trigger: the internal topic rejects records for six seconds, and the process is killed."
   fixed:
     verdict: passed
     note: >-

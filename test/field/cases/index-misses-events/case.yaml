@@ -12,7 +12,7 @@ variants:
     harm: [missing]
     cause: An event is acknowledged on receipt, so it is committed even if storing it fails.
     causeCodes: [committed-after-error, exited-after-commit]
-    note: "Reproduced by hand: inserts fail for two seconds."
+    note: "Trigger: inserts fail for two seconds."
   fixed:
     verdict: passed
     note: >-

@@ -15,9 +15,8 @@ variants:
       never does, so every later commit fails.
     causeCodes: []
     note: >-
-      With trigger.json, the buggy twin's commits failed until its restart, after which it handled
-      166 records again. The fixed twin repeated none. Both runs passed, because at-least-once
-      allows duplicates.
+      With trigger.json, the commits fail until a restart, after which the consumer handles its records again.
+      The run passes, because at-least-once allows duplicates.
   fixed:
     verdict: passed
     note: kafka-clients 3.1.2 clears the finished FindCoordinator future, which 3.1.0 does only in the heartbeat thread.

@@ -12,7 +12,6 @@ variants:
     harm: [missing]
     cause: The application is shut down in the middle of a batch. Its last commit covers the whole batch.
     causeCodes: [exited-after-commit]
-    note: With trigger.json, the buggy twin lost 27 of 134 records. The fixed twin lost none.
   fixed:
     verdict: passed
     note: >-

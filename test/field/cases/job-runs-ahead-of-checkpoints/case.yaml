@@ -15,7 +15,7 @@ variants:
       The source commits automatically, and resets to the log end. A job that restarts without a checkpoint
       skips the records that were read but had not reached the sink.
     causeCodes: [exited-after-commit, reset-to-end]
-    note: "Reproduced by hand: the job is stopped while the service is unreachable."
+    note: "Trigger: the job is stopped while the service is unreachable."
   fixed:
     verdict: passed
     note: >-

@@ -12,7 +12,7 @@ variants:
     cause: The writer ignores every record but the one with the next offset. If the log does not have that offset, it never writes again.
     causeCodes: [silent-after-offset-gap]
     note: >-
-      Reproduced by hand as reported: the next offset is deleted while the connector is down. Any
+      Trigger, as reported: the next offset is deleted while the connector is down. Any
       other gap in the offsets has the same effect.
   fixed:
     verdict: passed

@@ -1,4 +1,5 @@
 title: kafka-go still delivers a record after the caller's timeout, so a retry duplicates it
+component: kafka-go 0.4.50
 reports: ["https://github.com/segmentio/kafka-go/issues/1427"]
 truth:
   inputs: stdout:accepted (\S+)

@@ -1,4 +1,5 @@
 title: poll() returns no more records although the partition has lag
+component: kafka-python 3.0.5
 reports: ["https://github.com/dpkp/kafka-python/issues/3106"]
 truth:
   inputs: topic:orders
@@ -12,7 +13,10 @@ variants:
       The metadata has a newer leader epoch than the last fetched record, so the partition awaits
       offset validation. That never ends.
     causeCodes: [silent-without-output]
-    note: 25 records were still pending after 60 s without progress. The twin handled every record.
+    note: >-
+      With trigger.json, the client repeats OffsetForLeaderEpoch and does not fetch the partition. It can
+      leave that loop by itself within the recovery timeout, probably through a race between its threads, and
+      the run then passes.
   fixed:
     verdict: passed
     note: Since 3.0.6, the consumer tracks the current leader epoch as well as the record's (#3107).

@@ -1,4 +1,5 @@
 title: A kafkajs consumer stops for good while its process stays alive
+component: KafkaJS 2.2.4
 reports: ["https://github.com/tulios/kafkajs/issues/1443"]
 truth:
   inputs: topic:signups

@@ -14,7 +14,7 @@ variants:
       The publish fails after the database commit, as when the broker is down. The error is logged
       and the caller is told of success.
     causeCodes: [dropped-after-error, dropped-without-output]
-    note: 2 of 565 committed users had no event. The twin lost none. It keeps the order only within a key.
+    note: The twin keeps the order only within a key.
   fixed:
     verdict: passed
     note: The event is committed to an outbox, and a dispatcher publishes it with retries.

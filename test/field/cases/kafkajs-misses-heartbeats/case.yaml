@@ -9,7 +9,7 @@ variants:
     harm: [duplicated, stalled]
     cause: The batches of one fetch outlast the session, so the consumer is evicted and repeats them.
     causeCodes: [eviction-under-backlog, repeated-after-interruption]
-    note: Reproduced by hand with 120 waiting records in each of 12 partitions.
+    note: The bug shows with 120 waiting records in each of 12 partitions.
   fixed:
     verdict: passed
     edits:

@@ -9,7 +9,7 @@ variants:
     harm: [stalled]
     cause: The position does not advance past a fetch that has only aborted records.
     causeCodes: [silent-after-offset-gap, looping-after-offset-gap]
-    note: Reproduced by hand with an aborted transaction of five records of 500 kB.
+    note: The bug shows with an aborted transaction of five records of 500 kB.
   fixed:
     verdict: passed
     edits:

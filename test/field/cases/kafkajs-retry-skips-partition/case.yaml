@@ -1,4 +1,5 @@
 title: kafkajs resolves a send() although one partition's records were not stored
+component: KafkaJS 2.2.4
 reports:
   - https://github.com/tulios/kafkajs/issues/1798
   - https://github.com/tulios/kafkajs/issues/1303

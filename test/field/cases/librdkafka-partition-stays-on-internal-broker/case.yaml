@@ -1,4 +1,5 @@
 title: A consumer never fetches from a partition again
+component: librdkafka 2.5.0
 reports:
   - https://github.com/confluentinc/librdkafka/issues/4804
   - https://github.com/confluentinc/librdkafka/pull/4901
@@ -15,9 +16,8 @@ variants:
       leader epoch. The client never assigns it to that leader again.
     causeCodes: [silent-without-output]
     note: >-
-      All partitions stayed on the internal broker for the remaining 60 s, and the twin recovered.
-      The report names producers and consumers. A producer, which was tried first, did not stall: it
-      discards an absent partition's leader epoch.
+      All partitions stay on the internal broker. The report names producers and consumers, but a producer
+      does not stall: it discards an absent partition's leader epoch.
   fixed:
     verdict: passed
     note: librdkafka 2.8.0 migrates a partition to a leader with an unchanged leader epoch.

@@ -1,4 +1,5 @@
 title: librdkafka resets a valid position to the log end, and skips records
+component: librdkafka 2.2.0
 reports: ["https://github.com/confluentinc/librdkafka/issues/4447"]
 truth:
   inputs: topic:shipments

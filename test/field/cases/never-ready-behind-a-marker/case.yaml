@@ -13,7 +13,7 @@ variants:
       A restarted server is ready once its data is under ten seconds old or it has reached the log's
       end. On an idle topic that ends with a transaction marker, neither happens.
     causeCodes: [silent-after-offset-gap]
-    note: "Reproduced by hand: the input ends with a transaction, and the application restarts after twelve idle seconds."
+    note: "Trigger: the input ends with a transaction, and the application restarts after twelve idle seconds."
   fixed:
     verdict: passed
     note: >-

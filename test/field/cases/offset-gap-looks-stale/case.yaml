@@ -13,7 +13,7 @@ variants:
       The sink ignored any record but the exact next offset, so it ignored everything once retention
       had overtaken it. A transaction marker leaves such a gap too.
     causeCodes: [silent-after-offset-gap]
-    note: "Reproduced by hand: unread records expire while the application is down. Only the later ones are owed."
+    note: "Trigger: unread records expire while the application is down. Only the later ones are owed."
   fixed:
     core: true
     verdict: passed

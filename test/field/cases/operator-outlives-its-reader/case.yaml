@@ -11,7 +11,7 @@ variants:
     harm: [missing, stalled]
     cause: An error from a poll ends the thread that reads from Kafka. The process keeps running, but gets no more input.
     causeCodes: [silent-without-output, silent-after-error]
-    note: "Reproduced by hand: records are deleted beyond the reader's position."
+    note: "Trigger: records are deleted beyond the reader's position."
   fixed:
     verdict: passed
     note: >-

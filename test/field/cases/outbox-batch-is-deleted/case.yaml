@@ -13,7 +13,7 @@ variants:
     harm: [missing]
     cause: The relay deletes events without waiting for their delivery reports, so an event that is never delivered is gone.
     causeCodes: [exited-after-acceptance, dropped-after-error, dropped-without-output]
-    note: "Reproduced by hand: orders arrive while the broker is down, and the relay is killed before it returns."
+    note: "Trigger: orders arrive while the broker is down, and the relay is killed before it returns."
   fixed:
     verdict: passed
     note: >-

@@ -17,7 +17,7 @@ variants:
     causeCodes: [dropped-without-output]
     note: >-
       The original failed about once a month in production, and no delay widens the race here.
-      Reproduced by hand only with a pause added to the loop, and a rebalance during that pause.
+      The bug shows only with a pause added to the loop, and a rebalance during that pause.
   fixed:
     verdict: passed
     note: >-

@@ -1,4 +1,5 @@
 title: A pipeline commits input whose output was never delivered
+component: Quix Streams 2.4.2
 reports: ["https://github.com/quixio/quix-streams/pull/333"]
 truth:
   inputs: topic:orders
@@ -10,7 +11,6 @@ variants:
     harm: [missing]
     cause: An output record is not delivered. The library does not check delivery reports, and commits offsets automatically.
     causeCodes: [committed-after-error]
-    note: 1 of 168 orders had no invoice. The twin lost none, and repeated 16.
   fixed:
     verdict: passed
     note: A checkpoint flushes the producer and checks the delivery reports before it commits offsets.

@@ -14,7 +14,7 @@ variants:
       The application skips an invalid record, but then restarts its consumer. With many invalid records, it
       spends its time rejoining the group, and falls ever further behind.
     causeCodes: [blocked, looping-without-output]
-    note: "Reproduced by hand: every second record of 200 is invalid."
+    note: "Trigger: every second record of 200 is invalid."
   fixed:
     verdict: passed
     note: >-

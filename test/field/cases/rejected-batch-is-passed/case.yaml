@@ -12,7 +12,7 @@ variants:
     harm: [missing]
     cause: A batch that gets 401 or 403 is neither retried nor committed, and the next commit passes it.
     causeCodes: [committed-after-error]
-    note: "Reproduced by hand: the service answers 401 for three seconds."
+    note: "Trigger: the service answers 401 for three seconds."
   fixed:
     verdict: passed
     note: >-

@@ -15,7 +15,7 @@ variants:
       There is no delivery callback. A record that fails for good leaves the producer's queue, so the flush
       succeeds and the relay confirms a later position.
     causeCodes: [dropped-without-output, dropped-after-error]
-    note: "Reproduced by hand: the broker is down for 45 seconds, and the relay is then restarted."
+    note: "Trigger: the broker is down for 45 seconds, and the relay is then restarted."
   fixed:
     verdict: passed
     note: >-

@@ -10,7 +10,7 @@ variants:
     harm: [missing]
     cause: One array served for every row that was queued for the next step, so later rows overwrote earlier ones.
     causeCodes: [committed-replaced-by-copy]
-    note: "Reproduced by hand: many records come in one fetch."
+    note: "Trigger: many records come in one fetch."
   fixed:
     verdict: passed
     note: Re-enacted with franz-go. It was reported as duplicates, and each duplicate replaces a row. The twin copies the row.

@@ -1,4 +1,5 @@
 title: Partition consumers stop delivering records, without an error
+component: sarama 1.48.0
 reports:
   - https://github.com/IBM/sarama/issues/3514
   - https://github.com/IBM/sarama/issues/3628
@@ -14,7 +15,6 @@ variants:
       The partition consumers stop after a broker reboot, a leadership change with NOT_COORDINATOR,
       or a brief disconnection from all brokers.
     causeCodes: [silent-without-output, silent-after-error]
-    note: The consumer handled nothing for the remaining 43 s. The twin handled every record.
   fixed:
     verdict: passed
     note: "sarama 1.50.3 has the two fixes that the maintainer names (#3524 and #3630)."

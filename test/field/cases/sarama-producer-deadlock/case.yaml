@@ -1,4 +1,5 @@
 title: sarama's asynchronous producer deadlocks and never sends again
+component: sarama 1.31.1
 reports:
   - https://github.com/IBM/sarama/issues/2133
   - https://github.com/IBM/sarama/issues/2155

@@ -1,4 +1,5 @@
 title: A Spring container with asynchronous acknowledgements stays paused forever
+component: Spring Kafka 4.0.7
 reports:
   - https://github.com/spring-projects/spring-kafka/issues/4687
   - https://github.com/spring-projects/spring-kafka/pull/4688
@@ -14,7 +15,6 @@ variants:
       The group rebalances while records are in flight, and the consumer gets the same partitions
       back. Their late acknowledgements keep the container paused.
     causeCodes: [silent-without-output]
-    note: With trigger.json, the buggy twin stalled with 207 of 419 records pending. The fixed twin handled every record.
   fixed:
     verdict: passed
     note: spring-kafka 4.0.8 ignores the acknowledgements of records that were delivered before their partition was revoked.

@@ -1,4 +1,5 @@
 title: Spring's batch error handler discards the records that it polls between retries
+component: Spring Kafka 2.8.7
 reports: ["https://github.com/spring-projects/spring-kafka/issues/2340"]
 truth:
   inputs: topic:orders
@@ -12,9 +13,7 @@ variants:
       The group rebalances while the error handler is retrying a failed batch. The consumer is no
       longer paused, and what it polls is discarded.
     causeCodes: [committed-after-rebalance]
-    note: >-
-      With trigger.json, the buggy twin did not forward 58 of 88 records. The fixed twin forwarded
-      all. Two plans in which the rebalance ended outside the retries lost nothing.
+    note: A rebalance that ends outside the retries loses nothing.
   fixed:
     verdict: passed
     note: Since 2.8.8, spring-kafka pauses the consumer again when partitions are assigned during a retry.

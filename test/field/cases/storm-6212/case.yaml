@@ -14,7 +14,7 @@ variants:
     harm: [missing, stalled]
     cause: The spout does not poll while 100 offsets are uncommitted, but only a poll can replay the failed tuple that holds up the commit.
     causeCodes: [silent-after-error]
-    note: "Reproduced by hand: 120 records arrive at once, and the service responds with 500 for 1.5 seconds."
+    note: "Trigger: 120 records arrive at once, and the service responds with 500 for 1.5 seconds."
   fixed:
     verdict: passed
     note: >-

@@ -2,7 +2,6 @@
   title: With `task_acks_late` on Kafka, a task is lost if the worker is killed after another task has finished
   class: bug
   component: kombu 5.7.0
-  foundBy: earlier
   error: missing exited-after-commit
   plan: { version: 1, steps: [{ scenario: application-crash }] }
   expected: >-

@@ -2,7 +2,6 @@
   title: A consumer repeats ListOffsets at a former leader without refreshing its metadata, and its partition waits for minutes
   class: bug
   component: aiokafka 0.14.0
-  foundBy: exploration
   plan:
     version: 1
     steps: [{ trigger: { operation: ListOffsets, during: startup }, fault: { kind: move-leader } }]
@@ -10,7 +9,7 @@
     The consumer ["transparently adapts as topic partitions it fetches migrate within the cluster"](https://aiokafka.readthedocs.io/en/stable/consumer.html).
   seen: >-
     The leader of a partition without a committed offset moved. The consumer sent ListOffsets to the former leader several times a second
-    until the run ended, and got `NOT_LEADER_OR_FOLLOWER` each time. Nothing is lost. The exploration that first showed this was Faust's.
+    until the run ended, and got `NOT_LEADER_OR_FOLLOWER` each time. Nothing is lost.
   cause: >-
     `Fetcher._update_fetch_positions` in `aiokafka/consumer/fetcher.py` logs the error and retries without a metadata update, and
     `_get_actions_per_node` sends no Fetch to a broker with a pending reset. The periodic refresh, after five minutes, should end it.
@@ -20,7 +19,6 @@
   title: After one Heartbeat response with `GROUP_AUTHORIZATION_FAILED`, a consumer raises that error at every poll, although access has returned
   class: bug
   component: aiokafka 0.14.0
-  foundBy: check
   plan:
     version: 1
     steps:

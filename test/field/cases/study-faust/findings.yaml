@@ -2,7 +2,6 @@
   title: With `exactly_once`, output is sent outside the transaction, so a crash loses or duplicates it
   class: bug
   component: faust-streaming 0.15.3
-  foundBy: run
   error: duplicated repeated-after-interruption
   plan: { version: 1, steps: [{ scenario: application-crash }] }
   expected: >-
@@ -21,7 +20,6 @@
   title: A rebalance discards the acknowledgements since the last commit, so their records are processed again
   class: bug
   component: faust-streaming 0.15.3
-  foundBy: run
   error: duplicated repeated-after-interruption
   plan:
     version: 1
@@ -43,7 +41,6 @@
   title: An OffsetFetch response with `NOT_COORDINATOR` is taken to mean that the group has no committed offsets
   class: bug
   component: aiokafka 0.14.0
-  foundBy: earlier
   plan:
     version: 1
     catchUp: true
@@ -56,9 +53,9 @@
     The consumer finds the new coordinator, and [resumes at the committed offsets](https://aiokafka.readthedocs.io/en/stable/consumer.html#manual-vs-automatic-committing).
   seen: >-
     The group's coordinator moved just after a rebalance. Each OffsetFetch request got `NOT_COORDINATOR`, and the consumers read
-    their partitions again from offset 0. On Apache Kafka, too, they fetched records again that the group had committed before the faults. With aiokafka's default of `auto_offset_reset="latest"`, they skip records instead,
-    which the study of the clients has shown for aiokafka 0.15.0 without Faust.
-    The run on Holdfast also lost two records, because a worker discarded the first batch that it fetched. That was seen once, and
+    their partitions again from offset 0. On Apache Kafka, too, they fetched records again that the group had committed before the faults.
+    With aiokafka's default of `auto_offset_reset="latest"`, they skip records instead, as the reproduction shows for 0.15.0 without Faust.
+    A worker can also lose records, by discarding the first batch that it fetches. That
     is probably Faust's own: `Consumer.getmany` drops a batch during a rebalance, and seeks back only to an offset that is committed.
   cause: >-
     `GroupCoordinator._do_fetch_commit_offsets` in `aiokafka/consumer/group_coordinator.py` checks only the error codes of the
@@ -69,7 +66,6 @@
   title: After the broker has rejected one batch, a worker drops all its later output for that partition, and commits the input
   class: bug
   component: faust-streaming 0.15.3
-  foundBy: run
   error: missing committed-after-error
   plan: { version: 1, steps: [{ scenario: record-too-large }] }
   expected: >-

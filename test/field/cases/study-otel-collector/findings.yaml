@@ -2,7 +2,6 @@
   title: A partition that the Kafka receiver has paused after a permanent error stays paused after a rebalance
   class: bug
   component: OpenTelemetry Collector's Kafka receiver 0.165.1
-  foundBy: check
   plan:
     version: 1
     steps:
@@ -26,7 +25,6 @@
 - id: too-large-dropped
   title: The Kafka exporter drops a queued record that the broker rejects as too large
   class: limit
-  foundBy: run
   seen: >-
     One accepted record never arrived after `record-too-large`.
   cause: >-
@@ -36,7 +34,6 @@
   title: When the broker rejects a batch as too large, the Kafka exporter also drops the valid batches behind it
   class: bug
   component: OpenTelemetry Collector's Kafka exporter 0.165.1
-  foundBy: exploration
   plan:
     version: 1
     steps:
@@ -50,17 +47,16 @@
   seen: >-
     The broker rejected four records as too large. The exporter logged `MESSAGE_TOO_LARGE` for 6 records on Holdfast and 14 on Apache Kafka,
     and dropped them from its persistent queue. The loss takes a second batch before the response to the first, so the plan repeats the fault.
-    By hand on Holdfast, with a constant limit of 5,000 bytes and a delayed response, a record of 20 kB took two of 25 bytes with it.
+    On Holdfast, with a constant limit of 5,000 bytes and a delayed response, a record of 20 kB takes two of 25 bytes with it.
     The topic's limit must be below the exporter's `max_message_bytes`, which by default it is not. Release 0.167 was not checked.
   cause: >-
     To keep its sequence numbers right, franz-go fails all of a partition's buffered records with the error of the first batch (`finishBatch` in
     `pkg/kgo/sink.go`). `FranzSyncProducer.ExportData` in `internal/kafkaclient/franzgo.go` takes that error for permanent for each of them.
   notNew: >-
-    Not counted: it needs a topic whose size limit is below the exporter's
+    Not counted as new: it needs a topic whose size limit is below the exporter's
 - id: paused-after-401
   title: Three seconds of HTTP 401 stop the Kafka receiver's partitions until the Collector restarts
   class: limit
-  foundBy: run
   seen: >-
     This stall failed the default run. The run does not rebalance afterwards, so it did not show the bug that the partitions
     then stay paused.

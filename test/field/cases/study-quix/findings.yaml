@@ -2,7 +2,6 @@
   title: With `exactly-once`, an instance that has lost its partitions still commits their output after it has rejoined
   class: bug
   component: Quix Streams 3.28.1
-  foundBy: check
   error: duplicated repeated-after-interruption
   plan:
     version: 1

@@ -2,7 +2,6 @@
   title: A record is processed twice if the commit of its transaction takes effect but times out
   class: bug
   component: Spring Kafka 4.2.1
-  foundBy: check
   plan:
     version: 1
     steps:
@@ -23,9 +22,3 @@
     asks for another call of `commitTransaction()`. Instead, `CloseSafeProducer` discards the producer, and the container does
     not look up the group's committed offset.
   reproduction: spring-kafka-commit-timeout
-- id: backlog-taken-for-idle
-  title: An application that was still working off a backlog was taken for idle
-  class: holdfast
-  foundBy: run
-  seen: The verdict was right, but a warning said that the application may hold its output until later input comes.
-  cause: The state `idle` waited seven seconds for the last inputs. It now waits for as long as earlier ones keep arriving.

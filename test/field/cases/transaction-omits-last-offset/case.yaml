@@ -14,7 +14,7 @@ variants:
       commits in that moment includes the output, but not the offset. If the application restarts before its next
       transaction commits, it writes the output again.
     causeCodes: [repeated-after-interruption]
-    note: "Reproduced by hand: at a few hundred records per second, some commits lacked offsets, and the flow was restarted right after them."
+    note: "Trigger: at a few hundred records per second, some commits lacked offsets, and the flow was restarted right after them."
   fixed:
     verdict: passed
     note: >-

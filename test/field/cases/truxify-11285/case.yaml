@@ -14,7 +14,7 @@ variants:
     harm: [missing]
     cause: The code that should publish the rows of an outbox table to Kafka passes them only to listeners in its own process, and marks them as published.
     causeCodes: [dropped-without-fault]
-    note: "Reproduced by hand: any order, without a fault."
+    note: "Trigger: any order, without a fault."
   fixed:
     verdict: passed
     note: >-

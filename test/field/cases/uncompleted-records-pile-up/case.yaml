@@ -14,7 +14,7 @@ variants:
       The application counts a failed record as still in progress, so it never commits a later offset. With more than
       3000 such records in a partition, the consumer reads one record every five seconds, also after a restart.
     causeCodes: [blocked, silent-without-output]
-    note: "Reproduced by hand: one partition gets 4500 invalid records."
+    note: "Trigger: one partition gets 4500 invalid records."
   fixed:
     verdict: passed
     note: >-

@@ -12,7 +12,7 @@ variants:
     harm: [missing, stalled]
     cause: A worker whose first metadata request took over a second exited and was never replaced, while the server lived on.
     causeCodes: [silent-without-output]
-    note: "Reproduced by hand: the application starts five seconds before the broker."
+    note: "Trigger: the application starts five seconds before the broker."
   fixed:
     verdict: passed
     note: >-

@@ -1,4 +1,4 @@
-// The hand-written files of the study: each program's program.json and findings.yaml.
+// The model-written files of the study: each program's program.json and findings.yaml.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -22,12 +22,10 @@ const finding = z.strictObject({
   id: z.string().regex(/^[a-z0-9-]+$/),
   /** The harm and its condition, as the title of a bug report would give them. */
   title: z.string(),
-  /** `limit` is a documented limit, `holdfast` a mistake of the tool, and `program` one in the study's own program. */
-  class: z.enum(["bug", "limit", "holdfast", "program"]),
+  /** `limit` is harm that the program's documents describe. */
+  class: z.enum(["bug", "limit"]),
   /** For a bug, the project and version whose source has the cause, such as "KafkaJS 2.2.4". */
   component: z.string().optional(),
-  /** The way in which we first found it. `check` is a run with a plan written from the source. `earlier` is for a bug that we knew. */
-  foundBy: z.enum(["check", "run", "exploration", "earlier"]),
   /** For a bug, the error of a default run, as "KIND CAUSE", that we have traced to it. */
   error: z.string().optional(),
   /** The shortest plan that shows it, as in plan.json. A bug needs one. */
@@ -37,7 +35,7 @@ const finding = z.strictObject({
   /** For a bug, what its documents promise, with a link. */
   expected: z.string().optional(),
   seen: z.string(),
-  /** For a bug, the file and function. For a limit, the document. For a mistake, also whether it is fixed. */
+  /** For a bug, the file and function. For a limit, the document. */
   cause: z.string(),
   /** For a bug, an earlier public report of it. Absent if a search has found none. */
   report: z.url().optional(),
