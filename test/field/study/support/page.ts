@@ -56,7 +56,7 @@ which is model-written. To avoid these bugs, see [the traps in clients](../testi
 - **\`score\` and \`case\`** run a publicly reported bug in [the corpus](${FIELD}/README.md), often in an older release. The case has a twin
   with the fix or a workaround. A plan can depend on timing, so repeat a run that passes.
 
-_Default run_ says whether the recorded \`holdfast run\` with default options finds the bug unaided. It is empty if no such run is recorded.
+_Default run_ says whether the recorded \`holdfast run\` with the default steps finds the bug unaided. It is empty if no such run is recorded.
 These runs are not blind, so see [the score](score.md) for what to expect of a new application. A bug is _new_ if our searches have found
 no report of it, and a search can miss one. We have filed none of our reports.
 
