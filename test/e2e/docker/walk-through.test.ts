@@ -19,6 +19,7 @@ const blocks = all.slice(
 const MOVE_REPLICA: CodeBlock = {
   language: "sh",
   title: undefined,
+  from: undefined,
   exitCode: 0,
   text: `tool kafka-topics --bootstrap-server node-1:19092 --create --topic payments --replica-assignment 3:1
 seq 100 | tool kafka-console-producer --bootstrap-server node-1:19092 --topic payments
