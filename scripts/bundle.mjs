@@ -12,7 +12,7 @@
 // Tests start and kill brokers often, so a broker should serve its first request within 400 ms. Loading its hundreds of
 // modules one by one would take most of that. Libraries that only some configurations need, such as gRPC, those for TLS,
 // prom-client and fastify, are imported lazily. A slow machine with Node 20, which compiles 3 MB of JavaScript at every
-// start, misses the goal.
+// start, misses the goal. test/e2e/integration/startup.test.ts lists the packages that a single node loads.
 //
 // We ship no V8 code cache. It would have 8 MB, fit only the Node release and the platform that built it, and need the
 // broker as one script. See bin/compile-cache.js instead.

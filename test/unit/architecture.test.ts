@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 
 // Rules about files as a whole, such as which folder may import which. .oxlintrc.json has the rest.
+// oxlint lacks `no-restricted-syntax`, so the restrictions on syntax are here too.
 
 /**
  * The layers inside each folder, lowest first. A file may import from its own folder and from lower

@@ -16,7 +16,7 @@ variants:
     note: >-
       With trigger.json, the client repeats OffsetForLeaderEpoch and does not fetch the partition. It can
       leave that loop by itself within the recovery timeout, probably through a race between its threads, and
-      the run then passes.
+      the run then passes. That happens on Holdfast, while the same plan fails as stalled on Apache Kafka.
   fixed:
     verdict: passed
     note: Since 3.0.6, the consumer tracks the current leader epoch as well as the record's (#3107).

@@ -54,7 +54,9 @@ which is model-written. To avoid these bugs, see [the traps in clients](../testi
 - **\`run.sh\`** needs [an Apache Kafka broker](${FIELD}/bugs/README.md), and no Holdfast. We found these bugs by reading the source,
   and no run of Holdfast has shown them.
 - **\`score\` and \`case\`** run a publicly reported bug in [the corpus](${FIELD}/README.md), often in an older release. The case has a twin
-  with the fix or a workaround. A plan can depend on timing, so repeat a run that passes.
+  with the fix or a workaround. A plan can depend on timing, so repeat a run that passes. The cases' plans
+  [fail in the same way on Apache Kafka](${FIELD}/README.md#the-same-plans-on-apache-kafka), except for goka's case, which has no plan,
+  and for kafka-python 3.0.5. **That plan can pass on Holdfast although it fails on Kafka,** because the client can leave its stall in time.
 
 _Default run_ says whether the recorded \`holdfast run\` with the default steps finds the bug unaided. It is empty if no such run is recorded.
 These runs are not blind, so see [the score](score.md) for what to expect of a new application. A bug is _new_ if our searches have found
