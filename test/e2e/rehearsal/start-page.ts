@@ -15,6 +15,9 @@ export async function expectStartPageToWork(rehearsal: Rehearsal, language: stri
     ...block,
     text: block.text.replace(BUILT_PACKAGE, "holdfast-kafka"),
   }));
+  // The page has one command of `holdfast run`, and shows its verdict.
+  const verdicts = blocks.flatMap(({ text }) => text.match(/^(PASSED|FAILED): /gm) ?? []);
+  expect(verdicts).toHaveLength(1);
   const prefix = join(rehearsal.folder, language);
   await withTemporaryFolder(async (project) => {
     const output = await follow(blocks, project, {
@@ -25,7 +28,7 @@ export async function expectStartPageToWork(rehearsal: Rehearsal, language: stri
     });
     // The log is the source of the output that the page shows.
     console.log(output);
-    expect(output).toMatch(/^FAILED: [^]*^PASSED: /m);
+    expect(output).toMatch(new RegExp(`^${verdicts[0]}`, "m"));
     for (const block of blocks) if (block.language === "text") expectExcerpts(output, block);
   });
 }

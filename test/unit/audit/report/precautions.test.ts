@@ -76,6 +76,7 @@ const TRAPS: Record<string, Exposure[]> = {
   "A client stays with the old leader": [],
   "A call goes to a killed broker": [],
   "Kill a consumer's coordinator": [],
+  "A consumer stops for good": [],
   "A librdkafka transaction hangs": TRANSACTION_HANG,
   "An idempotent librdkafka producer loses its first batch": [
     ["librdkafka", ["idempotence", "transactions"], /first record to each partition/],
