@@ -25,13 +25,15 @@ test("the guide's health check is that of the image", () => {
 });
 
 test("the guide's kill test is an excerpt of the example that test/e2e/docker/examples.test.ts runs", () => {
-  const linesOf = (text: string) => text.split("\n").map((line) => line.trim());
+  const unindent = (text: string) => text.replace(/^ +/gm, "");
   const { text } = codeBlocksOf("docs/broker/docker.md").find((block) =>
     block.text.includes("observeCluster("),
   )!;
-  const shown = linesOf(text.trim()).filter((line) => line !== "// …");
-  const example = linesOf(readFileSync("examples/kill-leader/kill-leader.test.js", "utf8"));
-  expect(example.filter((line) => shown.includes(line))).toEqual(shown);
+  const example = unindent(readFileSync("examples/kill-leader/kill-leader.test.js", "utf8"));
+  const parts = unindent(text).split("// …\n");
+  for (const part of parts) expect(example).toContain(`\n${part}`);
+  // No step is left out, because without its waits the test can pass with acks=1.
+  expect(parts.at(-1)).toMatch(/keepSending\([^]*traffic\.stop\(/);
 });
 
 test.for(NODE_IDS)(
