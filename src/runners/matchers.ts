@@ -136,8 +136,10 @@ function caveatsOfTraffic({ acknowledged, duplicated, audit }: TrafficEvidence):
 function caveatsOf({
   assumptions,
   warnings,
-}: Pick<AuditReport, "assumptions" | "warnings">): string[] {
-  const assumed = describeAssumptions(assumptions, KAFKA_PROFILE.option);
+  coverage,
+}: Pick<AuditReport, "assumptions" | "warnings" | "coverage">): string[] {
+  const remedy = coverage ? KAFKA_PROFILE.runOption : KAFKA_PROFILE.option;
+  const assumed = describeAssumptions(assumptions, remedy);
   // The kafka profile assumes nothing, so only a warning says what acks=0 or 1 can lose.
   const warned = warnings.filter(
     ({ code }) =>

@@ -50,7 +50,7 @@ export async function auditCluster(
     const quotes = quotesByOwner.get(owner) ?? [];
     return quotes.length === 0 ? owner : { ...owner, quotes };
   };
-  const remedy = results.coverage ? KAFKA_PROFILE.flag : KAFKA_PROFILE.option;
+  const remedy = results.coverage ? KAFKA_PROFILE.runFlag : KAFKA_PROFILE.option;
   return {
     ...results,
     steps: results.steps?.map(describeStep),

@@ -127,7 +127,7 @@ function combineAssumptions(all: readonly Assumption[]): Assumption[] {
   return ASSUMPTION_CODES.flatMap((code) => {
     const same = all.filter((each) => each.code === code);
     const topics = namesIn(same, "topics").sort();
-    return same.length === 0 ? [] : describeAssumption({ code, topics }, KAFKA_PROFILE.flag);
+    return same.length === 0 ? [] : describeAssumption({ code, topics }, KAFKA_PROFILE.runFlag);
   });
 }
 

@@ -32,6 +32,17 @@ test("prints each line of a pass's assumptions once", ({ onTestFinished }) => {
   ]);
 });
 
+test("a run that has assumed fsync advises the step that tests it", ({ onTestFinished }) => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const coverage = { hit: [], missed: [], untested: [], skipped: [] };
+  const assumptions = [{ code: "fsync", topics: ["shipments"], message: "" }] as const;
+  void expect(auditReport({ coverage, assumptions })).toHaveNoDataLoss();
+  expect(write).toHaveBeenCalledExactlyOnceWith(
+    expect.stringContaining('try profile: "kafka", faults: ["default", "power-loss-all"].'),
+  );
+});
+
 test.for(["durable", "kafka"] as const)(
   "a pass with acks=1 on the %s profile says once that Kafka can lose records",
   async (profile, { onTestFinished }) => {

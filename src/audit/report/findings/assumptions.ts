@@ -3,12 +3,30 @@ import type { CodedAssumption } from "../../checks/results/types.ts";
 import { agree, formatList, list } from "../text/grammar.ts";
 import type { Assumption } from "../model/types.ts";
 
-/** How each entry point selects the profile that assumes nothing. */
+/** What a user can try to test an assumption. */
+interface Remedy {
+  readonly text: string;
+  /** Replaces `text` for an assumption about fsync, which only a power loss tests. */
+  readonly forFsync?: string;
+}
+
+/**
+ * How each entry point selects the profile that assumes nothing. In that profile, a run plays `power-loss-all` only if it is
+ * named. That advice has the command, because an exploration prints it too, and `explore` has no set `default`.
+ */
 export const KAFKA_PROFILE = {
-  flag: "--profile kafka",
-  command: "cluster up --profile kafka",
-  option: 'profile: "kafka"',
-} as const;
+  flag: { text: "--profile kafka" },
+  command: { text: "cluster up --profile kafka" },
+  option: { text: 'profile: "kafka"' },
+  runFlag: {
+    text: "--profile kafka",
+    forFsync: "holdfast run --profile kafka --faults default,power-loss-all",
+  },
+  runOption: {
+    text: 'profile: "kafka"',
+    forFsync: 'profile: "kafka", faults: ["default", "power-loss-all"]',
+  },
+} as const satisfies Record<string, Remedy>;
 
 const CONFIGS = {
   "min-isr": { ours: "min.insync.replicas=2", kafkas: "1" },
@@ -27,15 +45,20 @@ const MAX_LISTED_TOPICS = 3;
  * Returns one line for all configs, and one for each other assumption. `remedy` is one of `KAFKA_PROFILE`. An
  * assumption without topics is about the whole cluster.
  */
-export function describeAssumptions(all: readonly CodedAssumption[], remedy: string): string[] {
+export function describeAssumptions(all: readonly CodedAssumption[], remedy: Remedy): string[] {
+  const advise = (text: string, isAboutFsync: boolean): string =>
+    `${text}: try ${isAboutFsync ? (remedy.forFsync ?? remedy.text) : remedy.text}.`;
+  const hasFsync = all.some(({ code }) => code === "fsync");
   const behaviors = all.flatMap(({ code, topics }) =>
-    isConfig(code) ? [] : `Assumed${forTopics(topics)}: ${BEHAVIORS[code]}`,
+    isConfig(code)
+      ? []
+      : advise(`Assumed${forTopics(topics)}: ${BEHAVIORS[code]}`, code === "flush-interval"),
   );
-  return [...describeConfigs(all), ...behaviors].map((text) => `${text}: try ${remedy}.`);
+  return [...describeConfigs(all).map((text) => advise(text, hasFsync)), ...behaviors];
 }
 
 /** Adds the message to an assumption. */
-export function describeAssumption(assumption: CodedAssumption, remedy: string): Assumption {
+export function describeAssumption(assumption: CodedAssumption, remedy: Remedy): Assumption {
   return { ...assumption, message: describeAssumptions([assumption], remedy).join(" ") };
 }
 

@@ -81,7 +81,7 @@ export function conclusionOf(report: Report): Conclusion {
   const notes = notesOf(report);
   const [breakdown] = breakdownsIn(report);
   // Outside a run, the profile is a flag of another command.
-  const remedy = report.coverage ? KAFKA_PROFILE.flag : KAFKA_PROFILE.command;
+  const remedy = report.coverage ? KAFKA_PROFILE.runFlag : KAFKA_PROFILE.command;
   const common = { verdict, label: verdict, notes };
   const prefix = partialRunPrefixOf(report);
   if (verdict === "passed")

@@ -61,7 +61,8 @@ test("a pass ends in a few lines, and leaves the rest to the report", async () =
     Report: report.html
 
     Faults hit: Kafka, the process and the input. No faults on: other services, such as a database.
-    Assumed for offers: min.insync.replicas=2, fsync of every write. Kafka's defaults are 1 and none: try --profile kafka.
+    Assumed for offers: min.insync.replicas=2, fsync of every write. Kafka's defaults are 1 and none: try holdfast run
+      --profile kafka --faults default,power-loss-all.
     Ids: 3,583 accepted = 2,688 arrived + 895 in stdout. 41 faults in 176.6 s on Holdfast, profile durable, seed 7.
     PASSED: No accepted record is missing (end to end), but with 8 records duplicated"
   `);

@@ -68,6 +68,19 @@ test("the kafka profile assumes nothing", async () => {
   expect(await codesOf(script, { acks: 1 })).toEqual([]);
 });
 
+// The kafka profile leaves `power-loss-all` out of the default steps, so a run with only that flag would pass too.
+test.for([
+  ["fsync", "holdfast run --profile kafka --faults default,power-loss-all"],
+  ["flush-interval", "holdfast run --profile kafka --faults default,power-loss-all"],
+  ["min-isr", "--profile kafka"],
+  ["failover", "--profile kafka"],
+] as const)("a run that has assumed %s advises %s", ([code, flags]) => {
+  const coverage = { hit: [], missed: [], untested: [], skipped: [] };
+  const run = auditReport({ coverage, assumptions: [{ code, topics: ["a"], message: "" }] });
+  const texts = [conclusionOf(run).notes.at(-1), combine([run, run]).assumptions[0]?.message];
+  expect(texts.map((text) => text?.split(": try ")[1])).toEqual([`${flags}.`, `${flags}.`]);
+});
+
 test("a report of several trials has the assumptions of all in two lines", () => {
   const coverage = { hit: [], missed: [], untested: [], skipped: [] };
   const trials = (
@@ -81,7 +94,7 @@ test("a report of several trials has the assumptions of all in two lines", () =>
     auditReport({ coverage, assumptions: [{ code, topics: [topic], message: "" }] }),
   );
   expect(conclusionOf(combine(trials)).notes.slice(-2)).toEqual([
-    "Assumed for a: min.insync.replicas=2; for a, b: fsync of every write. Kafka's defaults are 1 and none: try --profile kafka.",
+    "Assumed for a: min.insync.replicas=2; for a, b: fsync of every write. Kafka's defaults are 1 and none: try holdfast run --profile kafka --faults default,power-loss-all.",
     "Assumed for b: Holdfast's safer failover. With acks=0 or 1, Kafka can lose records that survive here: try --profile kafka.",
   ]);
 });
