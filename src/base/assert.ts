@@ -1,6 +1,6 @@
 /**
  * A violated internal invariant, which means a bug. Only the active controller and the test kit's
- * audit catch it; anywhere else the process exits (see "Errors" in docs/internals/conventions.md).
+ * audit catch it; anywhere else the process exits (see "Errors and assertions" in docs/internals/conventions.md).
  */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";

@@ -7,8 +7,8 @@ export class MailboxClosedError extends Error {
 
 /**
  * A serial executor: runs tasks one at a time in FIFO order. It is the single writer of a partition
- * or coordinator shard (see "Async" in docs/internals/conventions.md). A task submitted to an idle
- * mailbox starts before `run` returns.
+ * or coordinator shard (see "Asynchronous code" in docs/internals/conventions.md).
+ * A task submitted to an idle mailbox starts before `run` returns.
  */
 export class Mailbox {
   #tail: Promise<unknown> | null = null;

@@ -1,4 +1,4 @@
-// Hand-written audit reports, for the tests of the code that presents them.
+// Synthetic audit reports, for the tests of the code that presents them.
 import type { FaultEvent } from "../../src/audit/checks/results/types.ts";
 import type { AuditReport, Finding } from "../../src/audit/report/model/types.ts";
 import type { RunDetails, RunReport } from "../../src/audit/report/model/reporter.ts";

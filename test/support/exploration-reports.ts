@@ -1,4 +1,4 @@
-// Hand-written reports of explorations, for the tests of the code that presents them.
+// Synthetic reports of explorations, for the tests of the code that presents them.
 import type {
   DistinctFailure,
   ExplorationDetails,

@@ -17,7 +17,7 @@ import {
 import { axeViolations, hasBrowser, openPage, openUrl } from "../../support/browser.ts";
 import { FAILED_EXPLORATION } from "../../support/exploration-reports.ts";
 
-// Hand-written reports reach the cases that a short run does not. audit.test.ts opens real ones.
+// Synthetic reports reach the cases that a short run does not. audit.test.ts opens real ones.
 
 const directory = await mkdtemp(join(tmpdir(), "holdfast-pages-"));
 afterAll(() => rm(directory, { recursive: true }));

@@ -19,8 +19,8 @@ import type {
 } from "./types.ts";
 import { TARGET_KINDS } from "../../../timeline/target-traits.ts";
 
-// The runtime form of types.ts. Those types are written by hand, because the package's declarations must not
-// refer to zod. The annotations here keep the two in agreement.
+// The runtime form of types.ts. Those types are not inferred from these schemas, because the package's
+// declarations must not refer to zod. The annotations here keep the two in agreement.
 
 export const DEFAULT_NODE_COUNT = 3;
 
