@@ -39,6 +39,15 @@ the application's own stores.
 
 ${blindSectionOf(variants, scores.first)}
 
+## The quick set
+
+[The quick set](../testing/scenarios.md#the-quick-set) misses some bugs that the whole run finds. Of ten faulty applications that the whole
+run finds, drawn at random from those that had no part in choosing the set, **the set found 7**. It missed three stalls: after a backlog, a
+database outage and a record that is too large. It passed all of five correct applications.
+
+Each application had one run with the quick set, but without its steps \`leader-stays-down\`, \`leader-crash\` and \`failover-outage\`.
+The repository does not record which applications were drawn, so no command repeats this test.
+
 ## The core
 
 The weekly tests run a fixed set of variants, called _the core_. **The core is a regression test:** it fails if a result gets worse.

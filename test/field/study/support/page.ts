@@ -23,6 +23,17 @@ export interface Entry extends Finding {
 /** The cells of the table. */
 type Row = [component: string, bug: string, command: string, defaultRun: string, report: string];
 
+/** The bugs that a test in examples/kill-tests shows. */
+const EXAMPLE_ROWS: readonly Row[] = [
+  [
+    "KafkaJS 2.2.4",
+    "[After a lost response, an idempotent producer reuses a sequence number, so the broker acknowledges a record without storing it](../testing/client-traps.md#concurrent-sends-with-idempotence)",
+    "`npm test -- idempotence.test.js`",
+    "",
+    "Partly known: [tulios/kafkajs#1050](https://github.com/tulios/kafkajs/pull/1050) leaves open how concurrent sends handle errors",
+  ],
+];
+
 /** Returns the page for the committed files. */
 export function currentBugsPage(): string {
   const { latest } = readScores();
@@ -38,6 +49,7 @@ export function currentBugsPage(): string {
   const rows = [
     ...entries.flatMap((entry) => findingRowsOf(entry, latest)),
     ...reproductionRowsOf(entries),
+    ...EXAMPLE_ROWS,
     ...variantsOf("all").flatMap((variant) => caseRowsOf(variant, latest)),
   ].toSorted(([a], [b]) => a.localeCompare(b, "en", { numeric: true }));
   const clean = programs.filter(({ findings }) => findings.length === 0);
@@ -57,6 +69,8 @@ which is model-written. To avoid these bugs, see [the traps in clients](../testi
   with the fix or a workaround. A plan can depend on timing, so repeat a run that passes. The cases' plans
   [fail in the same way on Apache Kafka](${FIELD}/README.md#the-same-plans-on-apache-kafka), except for goka's case, which has no plan,
   and for kafka-python 3.0.5. **That plan can pass on Holdfast although it fails on Kafka,** because the client can leave its stall in time.
+- **\`npm test\`** runs in [\`examples/kill-tests\`](../../examples/kill-tests/README.md), and passes if it sees the loss. With
+  \`TARGET=kafka\`, it runs on Apache Kafka.
 
 _Default run_ says whether the recorded \`holdfast run\` with the default steps finds the bug unaided. It is empty if no such run is recorded.
 These runs are not blind, so see [the score](score.md) for what to expect of a new application. A bug is _new_ if our searches have found
