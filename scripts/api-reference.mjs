@@ -22,9 +22,13 @@ const REDUNDANT =
 /** The code block of a signature, which directly follows its heading. A type keeps its block. */
 const SIGNATURE = /(?<=^#+ .*\n\n)```ts\n(?!type )([^]*?);?\n```/gm;
 
+/** The headings of a union's documented members, each above the member's type and its comment. */
+const UNION_MEMBER = /^(?:#+ Union Members\n\n)?#+ Type Literal\n\n(`.*`)\n\n(.*)\n\n/gm;
+
 const markdown = (await render())
   .replaceAll(REDUNDANT, "")
   .replaceAll(SIGNATURE, (_, code) => `\`${oneLineOf(code)}\``)
+  .replaceAll(UNION_MEMBER, "- $1: $2\n\n")
   .replaceAll(/^##### /gm, "#### ");
 const page = `${HEADER}${markdown.trimEnd()}\n`;
 if (!process.argv.includes("--check")) {

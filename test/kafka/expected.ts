@@ -1,4 +1,4 @@
-// The outcomes that Kafka's tests are expected to have. The texts appear in docs/reference/compatibility.md.
+// The outcomes that Kafka's tests are expected to have. docs/reference/compatibility.md has their counts.
 
 interface ListedTests {
   /** If a client can notice it, docs/reference/differences.md must list it too. */

@@ -16,7 +16,7 @@ export const KAFKA_SWITCHES = {
   // Failure detection
   awaitsSessionExpiry: {
     situation: "A broker crashes",
-    off: "It is fenced immediately, and writes resume in about a second",
+    off: "It is fenced immediately, so writes resume as soon as the client finds the new leader",
     on: "It is fenced when its session expires, by default after up to 9 seconds",
   },
   rejectsEarlyRegistration: {

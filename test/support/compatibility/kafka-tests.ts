@@ -15,13 +15,20 @@ export function kafkaTestsSection(): string {
     count: classes.reduce((sum, { outcomes }) => sum + (outcomes[key] ?? 0), 0),
   });
   const passed = Object.entries(PASSES).map(rowOf);
+  const groupOf = (outcomes: object, text: string): Row => ({
+    text,
+    count: Object.keys(outcomes).reduce((sum, key) => sum + rowOf([key, text]).count, 0),
+  });
   const failed = [
-    ...Object.entries(FAILURES).map(([key, { reason }]) => rowOf([key, reason])),
-    ...classes
-      .flatMap(({ unexpected = [] }) => unexpected)
-      .map((test) => ({ count: 1, text: `\`${test}\` failed unexpectedly.` })),
+    groupOf(
+      FAILURES,
+      "The test needs Kafka's internals or a feature that Holdfast lacks, or it meets a known difference.",
+    ),
+    ...classes.flatMap(({ unexpected = [] }) => unexpected).map(unexpectedRowOf),
   ];
-  const unreliable = Object.entries(UNRELIABLE).map(([key, { reason }]) => rowOf([key, reason]));
+  const unreliable = [
+    groupOf(UNRELIABLE, "The result depends on a race, or on the machine's load or network."),
+  ];
   const skipped = Object.entries(SKIPS).map(rowOf);
 
   return `## Apache Kafka's own tests
@@ -29,7 +36,6 @@ export function kafkaTestsSection(): string {
 \`npm run test:kafka\` runs ${classes.length} chosen classes of Kafka ${KAFKA_VERSION}'s integration tests, unchanged, on Holdfast with the \`kafka\` profile.
 **${totalOf(passed)} of ${totalOf([...passed, ...failed, ...unreliable])} tests pass**, and another ${totalOf(skipped)} are skipped or start no node. Each variant of a test counts as one.
 These counts are from one whole run. The total includes ${totalOf(unreliable)} unreliable tests, which were skipped and count as not passed.
-In the repository, \`test/kafka/expected.ts\` names each expected failure, and \`test/kafka/README.md\` says which classes are left out.
 
 **These tests show nothing about crashes.** All nodes share one process, and always stop cleanly.
 
@@ -40,15 +46,20 @@ ${linesOf("Failed", failed)}
 ${linesOf("Unreliable", unreliable)}
 ${linesOf("Not counted", skipped)}
 
-An adapter puts Holdfast's nodes in the place of Kafka's. It bends the tests in these ways:
+An adapter puts Holdfast's nodes in the place of Kafka's, and bends some tests. For example, a test that looks inside a broker for a config
+or an ACL shows only that it was stored, not that it was applied. In the repository, \`test/kafka/README.md\` lists all such changes and
+the classes that are left out. \`test/kafka/expected.ts\` names each expected failure and each unreliable test, with its reason.`;
+}
 
-- A test that looks inside a broker gets the Holdfast node's state. Configs and ACLs are rebuilt from the node's metadata log, so a test
-  that reads only those shows that they were stored, not that they were applied.
-- JKS stores and JAAS files are translated, and the controller listener is always plaintext. A test's principal builder is imitated with a
-  fixed principal for each listener, and one class's permissive authorizer is removed.
-- The tests are told that unstable API versions are off. A test that asks for an older \`metadata.version\` gets the current one.
-- Stopping the broker of a combined node stops its controller too.
-- One time limit replaces the tests' JUnit timeouts. To save time, RSA keys are reused, and Connect does not scan for plug-ins.`;
+/** Returns the row of a failure that the recorded run did not expect. It has a cause if expected.ts now lists the test as unreliable. */
+function unexpectedRowOf(test: string): Row {
+  const method = test.replace(/\[.*/, "");
+  const listed = Object.values(UNRELIABLE).find(({ tests }) => tests.includes(method));
+  const cause =
+    listed === undefined
+      ? "failed, and the cause is unknown."
+      : `is unreliable too, but this run did not skip it. ${listed.reason}`;
+  return { count: 1, text: `\`${test}\` ${cause}` };
 }
 
 function totalOf(rows: readonly Row[]): string {
