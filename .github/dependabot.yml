@@ -14,23 +14,10 @@ updates:
       - dependency-name: holdfast-kafka
       # The types follow the oldest supported Node.
       - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
-      # The next major versions need Node 22. The plug-ins of vitest must have its version.
-      - { dependency-name: commander, update-types: ["version-update:semver-major"] }
-      - { dependency-name: log-update, update-types: ["version-update:semver-major"] }
-      - { dependency-name: google-proto-files, update-types: ["version-update:semver-major"] }
-      - { dependency-name: testcontainers, update-types: ["version-update:semver-major"] }
-      - { dependency-name: "@testcontainers/*", update-types: ["version-update:semver-major"] }
-      - { dependency-name: undici, update-types: ["version-update:semver-major"] }
-      - { dependency-name: vitest, update-types: ["version-update:semver-major"] }
-      - { dependency-name: "@vitest/*", update-types: ["version-update:semver-major"] }
-      # A dependency of fastify, held in `overrides`: 6.8 depends on cookie 2, which needs Node 22.
-      - dependency-name: light-my-request
       # 1.10.6 is four times as fast as 1.10.8 on large batches. Measure before you upgrade.
       - dependency-name: "@node-rs/crc32"
       # typedoc 0.28 supports TypeScript up to 6.0.
       - { dependency-name: typescript, versions: [">=6.1"] }
-      # The package must load in Jest 29, and its test takes the version from the example.
-      - { dependency-name: jest, update-types: ["version-update:semver-major"] }
 
   - package-ecosystem: pip
     directories: [/packages/python, /examples/*]

@@ -68,12 +68,10 @@ async function render() {
     if (project === undefined) throw new Error("TypeDoc failed; see its errors above");
     keepOnly(project, stableNames());
     await application.generateOutputs(project);
-    return (
-      readFileSync(join(out, "README.md"), "utf8")
-        .replaceAll("__namedParameters", "options")
-        // TypeDoc numbers this anchor because of `Cluster.node`, but GitHub does not.
-        .replaceAll("#clusternode-1", "#clusternode")
-    );
+    return readFileSync(join(out, "README.md"), "utf8")
+      .replaceAll("__namedParameters", "options")
+      // TypeDoc numbers this anchor because of `Cluster.node`, but GitHub does not.
+      .replaceAll("#clusternode-1", "#clusternode");
   } finally {
     rmSync(out, { recursive: true });
   }

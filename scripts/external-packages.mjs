@@ -15,10 +15,8 @@ export function externalFolders() {
   const selectors = EXTERNAL_PACKAGES.map((name) => `:root > [name="${name}"]`);
   const query = selectors.flatMap((selector) => [selector, `${selector} *`]).join(", ");
   const installed = JSON.parse(execFileSync("npm", ["query", query], { encoding: "utf8" }));
-  return (
-    installed
-      // npm skips the native code of other platforms, but some of its versions ignore `libc`.
-      .filter(({ libc = ["glibc"] }) => libc.includes("glibc"))
-      .map(({ location }) => location)
-  );
+  return installed
+    // npm skips the native code of other platforms, but some of its versions ignore `libc`.
+    .filter(({ libc = ["glibc"] }) => libc.includes("glibc"))
+    .map(({ location }) => location);
 }

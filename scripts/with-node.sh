@@ -1,17 +1,11 @@
 #!/usr/bin/env bash
-# Runs a command with a release line of Node first on the PATH. Unless the installed Node belongs to it, it is
-# downloaded once, from npm.
+# Runs a command with the release line of Node that the image and the artifacts carry first on the PATH. Unless the installed
+# Node belongs to that line, it is downloaded once, from npm.
 #
-#   with-node.sh 20.19|24|26 COMMAND...
+#   with-node.sh COMMAND...
 set -euo pipefail
-line=$1
-shift
-case $line in
-  20.19) version=20.19.0 ;; # The oldest release that package.json allows.
-  24) version=24.24.0 ;; # The LTS release that the image and the artifacts carry.
-  26) version=26.10.0 ;; # The newest release.
-  *) echo "with-node.sh: Node $line is not known; choose 20.19, 24 or 26." >&2 && exit 2 ;;
-esac
+version=26.15.1
+line=${version%%.*}
 
 if [[ $(node --version) != "v$line".* ]]; then
   # Install the platform's package directly: the package `node` fetches it in an install script, which npm 12 skips.

@@ -22,26 +22,24 @@ Exit codes:
 
 /** Builds the `holdfast` command with all its subcommands. */
 export function holdfastProgram(): Command {
-  return (
-    rootCommand()
-      .commandsGroup("Test an application:")
-      .addCommand(runCommand())
-      .addCommand(initCommand())
-      .addCommand(replayCommand())
-      .addCommand(exploreCommand())
-      .addCommand(mergeCommand())
-      .commandsGroup("Run and study a cluster:")
-      .addCommand(clusterCommand())
-      .addCommand(auditCommand())
-      // bin/holdfast runs the broker before it gets here. This entry serves the help.
-      .command("broker", "Run one node from a server.properties file", {
-        executableFile: fileURLToPath(new URL("bin/broker", PACKAGE_URL)),
-      })
-      .addCommand(doctorCommand())
-      .addCommand(labCommand(PACKAGE_URL))
-      .addCommand(explainCommand())
-      .addCommand(consoleCommand())
-      .commandsGroup("Help:")
-      .addHelpText("after", EXIT_CODES_HELP)
-  );
+  return rootCommand()
+    .commandsGroup("Test an application:")
+    .addCommand(runCommand())
+    .addCommand(initCommand())
+    .addCommand(replayCommand())
+    .addCommand(exploreCommand())
+    .addCommand(mergeCommand())
+    .commandsGroup("Run and study a cluster:")
+    .addCommand(clusterCommand())
+    .addCommand(auditCommand())
+    // bin/holdfast runs the broker before it gets here. This entry serves the help.
+    .command("broker", "Run one node from a server.properties file", {
+      executableFile: fileURLToPath(new URL("bin/broker", PACKAGE_URL)),
+    })
+    .addCommand(doctorCommand())
+    .addCommand(labCommand(PACKAGE_URL))
+    .addCommand(explainCommand())
+    .addCommand(consoleCommand())
+    .commandsGroup("Help:")
+    .addHelpText("after", EXIT_CODES_HELP);
 }

@@ -65,7 +65,7 @@ const PITFALLS = "test/e2e/package/pitfalls.test.ts";
 const SMOKE = "test/e2e/integration/smoke.test.ts";
 const YARN = "test/e2e/package/yarn.test.ts";
 
-// The suites of the test kit and of `holdfast run`. Every commit runs them on Node 24, and the weekly tier on Node 20.19.
+// The suites of the test kit and of `holdfast run`.
 const KIT = suite("kit", 7, { files: testFilesIn("test/e2e/kit", [LAB_COMMAND, OBSERVER_FAULTS]) });
 const RUN = suite("run", 8.4, {
   files: testFilesIn("test/e2e/run", [...LONG_RUNS, EXPLORE_SHARDS]),
@@ -86,7 +86,7 @@ const COMMIT_IN_ANY_LANE = [
 ];
 
 /**
- * The commit tier, which `.ci/run` starts on Node 24.
+ * The commit tier, which `.ci/run` starts.
  * Its seeds are fixed, so that a commit does not fail on an old bug that a new seed finds.
  * All checks that install toolchains share a lane, because two installations would compete for the same files and locks.
  */
@@ -111,8 +111,7 @@ const COMMIT_JOB: Job = {
     [
       // Only this file fails if a broker or the CLI provokes a warning of Node.
       suite("smoke", 0.3, { files: [SMOKE] }),
-      onNode("26", suite("smoke", 0.3, { files: [SMOKE] })),
-      onNode("20.19", npmTest(7, "nice")),
+      npmTest(7, "nice"),
       RUN,
       ...COMMIT_IN_ANY_LANE,
     ],
@@ -137,7 +136,7 @@ const NIGHTLY_IN_ANY_LANE = [
   realLab("leader-power-loss", "durable", 2, "--seed 1"),
 
   suite("model", 9, { env: "HOLDFAST_SEED=$SEED", flags: ONE_WORKER }),
-  onNode("26", npmTest(12, `${FULL} HOLDFAST_SEED=$SEED nice`)),
+  npmTest(12, `${FULL} HOLDFAST_SEED=$SEED nice`),
   suite("disk-faults", 8, { flags: ONE_WORKER, needs: ["mounts"] }),
   plantedBugs("data", 7, partOfTheNight(23)),
   plantedBugs("transactions", 5, partOfTheNight(17)),
@@ -259,7 +258,6 @@ const WEEKLY_JOBS: readonly Job[] = [
       }),
     ),
     trials(30, 100),
-    onNode("26", suite("integration", 3)),
   ),
   job(
     "apache-kafka",
@@ -271,7 +269,6 @@ const WEEKLY_JOBS: readonly Job[] = [
     program("bench-smoke", 4, "npm run bench -- --smoke", "kafka", "go"),
   ),
   job("kafka-suite", kafkaTests(45, "")),
-  job("oldest-node", onNode("20.19", KIT), onNode("20.19", RUN)),
   job(
     "drop-in",
     suite("docker", 50, { name: "layouts", files: [LAYOUTS], needs: ["kafka", "docker"] }),
@@ -349,17 +346,11 @@ function npmTest(minutes: number, prefix: string): Check {
   return { ...program("test", minutes, `${prefix} npm test -- ${flags}`), tests };
 }
 
-/** Makes a check, and the brokers that it starts, run on a release line of Node. */
-function onNode(line: "20.19" | "26", check: Check): Check {
-  const command = `bash scripts/with-node.sh ${line} env ${check.command}`;
-  return { ...check, name: `${check.name}-node-${line}`, command };
-}
-
-/** Makes a check use npm 12, which skips the install scripts of dependencies, and does not run on Node 20. */
+/** Makes a check use npm 12, which skips the install scripts of dependencies. */
 function withNpm12(check: Check): Check {
   // npx exports its options, which would then apply to every npx of the check.
   const npx = "npx --yes --package=npm@12.2.3 -- env -u npm_config_yes -u npm_config_package";
-  return { ...check, command: `bash scripts/with-node.sh 24 ${npx} ${check.command}` };
+  return { ...check, command: `${npx} ${check.command}` };
 }
 
 /** Returns a check that first installs Java, Maven, Kafka and its clients. Most suites do that themselves. */

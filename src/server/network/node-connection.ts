@@ -37,7 +37,7 @@ export class NodeConnection implements Connection {
   listen(listener: ConnectionListener): void {
     this.#writer = new SocketWriter(this.#socket, () => listener.onDrain());
     this.#socket
-      .on("data", (chunk) => {
+      .on("data", (chunk: Buffer) => {
         countTraffic(chunk.length);
         const bytes = this.#hasPlaceholder ? chunk.subarray(PLACEHOLDER.length) : chunk;
         this.#hasPlaceholder = false;

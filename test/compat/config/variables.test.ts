@@ -20,7 +20,7 @@ test("Kafka's image reads the variables of the unit tests as they expect", async
 
 test("reads 3,000 random variables as Kafka's image does", async () => {
   const arbitrary = fc.string({ unit: fc.constantFrom(...PIECES), maxLength: 10 });
-  const texts = fc.sample(arbitrary, { numRuns: 3_000, seed: 1 });
+  const texts = await fc.sample(arbitrary, { numRuns: 3_000, seed: 1 });
   const expected = await valuesOnKafka(texts);
   const differences = texts.flatMap((text, index) => {
     const { value, problem } = parseVariable(text);

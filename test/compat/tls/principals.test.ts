@@ -51,9 +51,8 @@ const NAMES = fc
 
 test("derives the same principals as Kafka from 1,000 random certificate subjects", async () => {
   const template = new X509Certificate((await createAuthority()).cert);
-  const certificates = fc
-    .sample(NAMES, { numRuns: 1_000, seed: 1 })
-    .map((name) => withSubject(template, name));
+  const names = await fc.sample(NAMES, { numRuns: 1_000, seed: 1 });
+  const certificates = names.map((name) => withSubject(template, name));
   const output = await kafkaTool(
     "test/compat/tls/PrincipalProbe.java",
     RULES,

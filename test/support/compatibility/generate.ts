@@ -36,7 +36,7 @@ writeFileSync(PAGE_FILE, compatibilityPage(readResults()));
 async function run(testFiles: string[]): Promise<TestModule[]> {
   if (testFiles.length === 0) return [];
   process.env["HOLDFAST_RECORD_CLAIMS"] = "1";
-  const vitest = await startVitest("test", testFiles, { run: true, project: "*" });
+  const vitest = await startVitest(testFiles, { run: true, project: "*" });
   await vitest.close();
   return vitest.state.getTestModules();
 }

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { int16At, int32At, int64At, setInt64 } from "../../../src/base/big-endian.ts";
 import { fc } from "../../support/fast-check.ts";
 
-test("reads the same integers as Buffer does", () => {
-  fc.assert(
+test("reads the same integers as Buffer does", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 9 }), (array) => {
       const bytes = Buffer.from(array);
       expect(int16At(bytes, 1)).toBe(bytes.readInt16BE(1));
@@ -13,8 +13,8 @@ test("reads the same integers as Buffer does", () => {
   );
 });
 
-test("writes every safe integer exactly", () => {
-  fc.assert(
+test("writes every safe integer exactly", async () => {
+  await fc.assert(
     fc.property(fc.maxSafeInteger(), (value) => {
       const bytes = Buffer.alloc(9);
       setInt64(bytes, 1, value);

@@ -9,8 +9,8 @@ const similar = fc.tuple(fc.nat(15), fc.nat(2)).map(([position, value]) => {
   return bytes;
 });
 
-test("decodes and encodes a UUID correctly whatever is cached", () => {
-  fc.assert(
+test("decodes and encodes a UUID correctly whatever is cached", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(similar, similar)), (pairs) => {
       // Reused across iterations, like a frame buffer.
       const wire = Buffer.alloc(20);

@@ -19,8 +19,8 @@ test("a value is a number exactly if it is a safe integer", () => {
   expect(values.map(clampInt64)).toEqual([max, max, -max, -max]);
 });
 
-test("reads, adds and subtracts like a Java long", () => {
-  fc.assert(
+test("reads, adds and subtracts like a Java long", async () => {
+  await fc.assert(
     fc.property(int64, int64, (a, b) => {
       const bytes = Buffer.alloc(8);
       bytes.writeBigInt64BE(a);

@@ -15,7 +15,7 @@ describe("Mailbox", () => {
   test("runs tasks one at a time and in order, even if some fail", async () => {
     const task = fc.record({ ticks: fc.nat(4), fails: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(fc.array(task, { maxLength: 20 }), async (tasks) => {
+      fc.property(fc.array(task, { maxLength: 20 }), async (tasks) => {
         const mailbox = new Mailbox();
         const log: number[] = [];
         let running = 0;

@@ -106,7 +106,7 @@ describe("TimerQueue", () => {
       fc.record({ kind: fc.constant("jump" as const), ms: fc.nat(40) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(operation, { maxLength: 50 }), async (operations) => {
+      fc.property(fc.array(operation, { maxLength: 50 }), async (operations) => {
         const { clock, queue, log } = queueWithLog();
         const plainClock = new ManualClock();
         const plainLog: string[] = [];

@@ -487,7 +487,7 @@ function oddProduceTests(): void {
     );
     const version = fc.constantFrom(3, 9, 13);
     await fc.assert(
-      fc.asyncProperty(request, version, action, conditions, async (body, version, rule, where) => {
+      fc.property(request, version, action, conditions, async (body, version, rule, where) => {
         const sender = await RawClient.open(host.address);
         faults.inject({ ...rule, ...where, api: "Produce" });
         ledger.events.length = 0;

@@ -26,8 +26,8 @@ describe("frames", () => {
     expect(second.map(String)).toEqual(["other", "bytes"]);
   });
 
-  test("are the same wherever the stream is split", () => {
-    fc.assert(
+  test("are the same wherever the stream is split", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 9000, size: "max" }), { maxLength: 5 }),
         fc.array(fc.integer({ min: 1, max: 6000 }), { minLength: 1, maxLength: 40 }),

@@ -1,5 +1,9 @@
 import { once } from "node:events";
-import { createServer as createHttp2Server, type ServerHttp2Stream } from "node:http2";
+import {
+  createServer as createHttp2Server,
+  type ServerHttp2Stream,
+  type ServerHttp2Stream,
+} from "node:http2";
 import { type AddressInfo, connect, createServer, type Server as NetServer } from "node:net";
 import { PassThrough } from "node:stream";
 import { promisify } from "node:util";
@@ -167,7 +171,7 @@ describe("a stream to something that is not a node", () => {
   });
 
   test("delivers nothing of a message that the server cuts short", async () => {
-    const server = createHttp2Server().on("stream", (stream) => {
+    const server = createHttp2Server().on("stream", (stream: ServerHttp2Stream) => {
       stream.on("error", () => undefined);
       stream.respond(ADMITTED, { waitForTrailers: true });
       stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));

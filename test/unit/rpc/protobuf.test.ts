@@ -36,8 +36,8 @@ test("the generated files are up to date with the .proto files", async () => {
 });
 
 describe("a protobuf codec", () => {
-  test("round-trips every integer from 0 to 2^53 - 1", () => {
-    fc.assert(
+  test("round-trips every integer from 0 to 2^53 - 1", async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), (large) => {
         expect(codec.decode(codec.encode({ large })).large).toBe(large);
       }),
@@ -128,8 +128,8 @@ describe("a protobuf codec", () => {
     expect(() => codec.decode(bytes)).toThrow("more than 131072 embedded messages");
   });
 
-  test("throws only ProtobufError on arbitrary input", () => {
-    fc.assert(
+  test("throws only ProtobufError on arbitrary input", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           codec.decode(Buffer.from(bytes));

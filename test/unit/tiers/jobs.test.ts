@@ -32,7 +32,7 @@ describe("the test files", () => {
   let specifications: { readonly project: string; readonly file: string }[];
 
   beforeAll(async () => {
-    const vitest = await createVitest("test", { watch: false, project: "*" });
+    const vitest = await createVitest({ watch: false, project: "*" });
     specifications = (await vitest.globTestSpecifications()).map(({ project, moduleId }) => ({
       project: project.name,
       file: relative(".", moduleId),
@@ -84,7 +84,7 @@ describe("the test files", () => {
   });
 
   test("the check `test` runs the projects of a bare vitest, and the slow unit tests", async () => {
-    const vitest = await createVitest("test", { watch: false });
+    const vitest = await createVitest({ watch: false });
     const defaults = vitest.projects.map(({ name }) => name);
     await vitest.close();
     const check = checksIn(commit).find(({ command }) => command.includes("npm test"))!;
@@ -113,12 +113,6 @@ test("the expected time of a job is that of its longest lane, which shares its c
 });
 
 describe("the commit tier", () => {
-  test("runs `npm test` on the oldest Node, the smoke test on the newest, and the rest on Node 24", () => {
-    expect(read(".ci/run")).toContain("with-node.sh 24 ");
-    const others = checksIn(commit).filter(({ command }) => command.includes("with-node.sh"));
-    expect(others.map(({ name }) => name)).toEqual(["smoke-node-26", "test-node-20.19"]);
-  });
-
   test("has the same seeds for every commit, and on a machine of any speed", () => {
     const varying = commandsOf(commit).filter((each) => /SEED|--max-seconds/.test(each));
     expect(varying).toEqual([]);
@@ -149,11 +143,6 @@ describe.for(["nightly", "weekly"] as const)("the %s tier", (tier) => {
 
 describe("the weekly tier", () => {
   const setOf = (pattern: RegExp) => new Set(matchesOf(commandsOf(weekly).join("\n"), pattern));
-
-  test.for(["kit", "run"])("repeats the commit tier's check `%s` on the oldest Node", (name) => {
-    const { command } = checksIn(commit).find((check) => check.name === name)!;
-    expect(commandsOf(weekly)).toContain(`bash scripts/with-node.sh 20.19 env ${command}`);
-  });
 
   test("runs every test program", () => {
     const programs = ["test/model", "test/e2e"].flatMap((folder) =>

@@ -89,5 +89,5 @@ function validity(isExpired: boolean): { readonly notBefore: Date; readonly notA
 
 function identityOf(certificate: x509.X509Certificate, keys: webcrypto.CryptoKeyPair): Identity {
   const key = KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" });
-  return { cert: `${certificate.toString("pem")}\n`, key: key.toString() };
+  return { cert: `${certificate.toString("pem")}\n`, key };
 }

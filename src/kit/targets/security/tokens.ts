@@ -11,7 +11,7 @@ const HEADER = { alg: "ES256", kid: "holdfast" };
 /** Returns a new private key in PEM. */
 export function createSigningKey(): string {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  return privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+  return privateKey.export({ type: "pkcs8", format: "pem" });
 }
 
 /** Returns the JSON Web Key Set with which brokers verify the tokens. */

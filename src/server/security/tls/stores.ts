@@ -68,7 +68,7 @@ export function pemOf({ privateKey, certificate, issuers }: Keystore): {
   key: string;
   cert: string;
 } {
-  const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+  const key = privateKey.export({ type: "pkcs8", format: "pem" });
   return { key, cert: [certificate, ...issuers].join("") };
 }
 

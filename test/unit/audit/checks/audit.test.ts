@@ -162,9 +162,9 @@ describe("a record's identity", () => {
     expect(new Set(all).size).toBe(all.length);
   });
 
-  test("is computed without an error for any bytes", () => {
+  test("is computed without an error for any bytes", async () => {
     const batch = buildBatch({ records: [record("a", "1"), record("b", "2")], timestampMs: 0 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(batch.length - 1), fc.nat(255), (position, byte) => {
         const corrupt = Buffer.from(batch).fill(byte, position, position + 1);
         const records = identifyRecords("orders", corrupt);
@@ -175,7 +175,7 @@ describe("a record's identity", () => {
   });
 });
 
-test("an OffsetSet behaves like a set of numbers", () => {
+test("an OffsetSet behaves like a set of numbers", async () => {
   const range = fc
     .tuple(fc.nat(60), fc.nat(6))
     .map(([first, length]) => ({ first, last: first + length - 1 }));
@@ -183,7 +183,7 @@ test("an OffsetSet behaves like a set of numbers", () => {
     ranges.flatMap(({ first, last }) =>
       Array.from({ length: last - first + 1 }, (_, index) => first + index),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(range, range)), (steps) => {
       const set = new OffsetSet();
       const model = new Set<number>();

@@ -96,7 +96,7 @@ describe("browsing", () => {
 
   test("returns each record once, in order and with its outcome, in either direction", () =>
     fc.assert(
-      fc.asyncProperty(scenario, async ({ steps, deletedCount, tickMs, ...query }) => {
+      fc.property(scenario, async ({ steps, deletedCount, tickMs, ...query }) => {
         const leader = new FakeLeader(3);
         for (const [partition, each] of steps) {
           const log = leader.logs[partition]!;

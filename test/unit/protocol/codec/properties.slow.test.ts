@@ -16,8 +16,8 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
   const interpreted: Codec<Message> = makeCodec(message, version, { interpreted: true });
   const values = structArbitrary(planMessage(message, version, "shipped"));
 
-  test("round-trips through both codecs, which produce the same bytes", () => {
-    fc.assert(
+  test("round-trips through both codecs, which produce the same bytes", async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const bytes = compiled.encode(value as never);
         expect(interpreted.encode(value as never).equals(bytes)).toBe(true);
@@ -30,8 +30,8 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
     );
   });
 
-  test("throws ProtocolError for a truncated message or trailing bytes", () => {
-    fc.assert(
+  test("throws ProtocolError for a truncated message or trailing bytes", async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const bytes = compiled.encode(value as never);
         for (const length of positionsIn(bytes.length)) {
@@ -49,8 +49,8 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
     );
   });
 
-  test("gives the same value or ProtocolError in both codecs when a byte is corrupted", () => {
-    fc.assert(
+  test("gives the same value or ProtocolError in both codecs when a byte is corrupted", async () => {
+    await fc.assert(
       fc.property(values, fc.integer({ min: 1, max: 255 }), (value, difference) => {
         const bytes = compiled.encode(value as never);
         for (const position of positionsIn(bytes.length)) {

@@ -80,8 +80,8 @@ describe("Writer", () => {
     },
   );
 
-  test("round-trips primitives through Reader", () => {
-    fc.assert(
+  test("round-trips primitives through Reader", async () => {
+    await fc.assert(
       fc.property(
         fc.maxSafeInteger(),
         fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),

@@ -101,12 +101,12 @@ describe("validateClientBatch", () => {
     expect(rejection(records)).toBe(errorName);
   });
 
-  test("throws only KafkaError for arbitrary bytes", () => {
+  test("throws only KafkaError for arbitrary bytes", async () => {
     const bytes = fc.uint8Array({ maxLength: 200 }).map((array) => Buffer.from(array));
     const mutated = fc
       .array(fc.tuple(fc.nat(sent().length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 })
       .map((changes) => changed((b) => changes.forEach(([at, value]) => (b[at] = value))));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(bytes, mutated), (records) => {
         if (rejection(records) !== null) return;
         // An accepted batch is complete, has one offset per record, and has a valid CRC.
@@ -120,8 +120,8 @@ describe("validateClientBatch", () => {
 });
 
 describe("a stored batch", () => {
-  test("keeps a valid CRC when its offset and epoch are set", () => {
-    fc.assert(
+  test("keeps a valid CRC when its offset and epoch are set", async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat(0x7fffffff), (baseOffset, leaderEpoch) => {
         const bytes = Buffer.concat([Buffer.alloc(5), sent()]);
         batch.stampBatch(bytes, 5, baseOffset, leaderEpoch);

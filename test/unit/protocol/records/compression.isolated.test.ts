@@ -35,8 +35,8 @@ function outcome(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer
 }
 
 describe.each(COMPRESSED)("%s", (type) => {
-  test("round-trips with a limit of exactly the original size", () => {
-    fc.assert(
+  test("round-trips with a limit of exactly the original size", async () => {
+    await fc.assert(
       fc.property(repetitive, (bytes) => {
         expect(decompressSync(type, compressSync(type, bytes), bytes.length).equals(bytes)).toBe(
           true,
@@ -74,9 +74,9 @@ describe.each(COMPRESSED)("%s", (type) => {
     }
   });
 
-  test("returns bounded output or CORRUPT_MESSAGE for corrupted input", () => {
+  test("returns bounded output or CORRUPT_MESSAGE for corrupted input", async () => {
     const compressed = compressSync(type, Buffer.from("to be, or not to be; ".repeat(40)));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(compressed.length - 1), fc.nat(255)), {
           minLength: 1,
@@ -94,8 +94,8 @@ describe.each(COMPRESSED)("%s", (type) => {
     );
   });
 
-  test("returns output or CORRUPT_MESSAGE for random input", () => {
-    fc.assert(
+  test("returns output or CORRUPT_MESSAGE for random input", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (noise) => {
         const result = outcome(type, Buffer.from(noise), 4096);
         if (!(result instanceof Buffer)) expect(result).toBe("CORRUPT_MESSAGE");

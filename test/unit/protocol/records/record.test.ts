@@ -45,7 +45,7 @@ function read(batch: Buffer, position = 0): ReturnType<typeof readBatchRecords> 
 describe("records", () => {
   test("round-trip with every codec", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(newRecord, { minLength: 1, maxLength: 20 }),
         fc.constantFrom(...COMPRESSION_TYPES),
         fc.nat(2 ** 40),
@@ -78,7 +78,7 @@ describe("records", () => {
     expect(record?.value?.buffer).toBe(batch.buffer);
   });
 
-  test("parse or throw CORRUPT_MESSAGE for arbitrary bytes", () => {
+  test("parse or throw CORRUPT_MESSAGE for arbitrary bytes", async () => {
     const whole = buildBatch({
       timestampMs: 5,
       records: [
@@ -94,7 +94,7 @@ describe("records", () => {
         changes.forEach(([at, value]) => (copy[at] = value));
         return copy;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(bytes, mutated), fc.integer({ min: -1, max: 5 }), (input, count) => {
         try {
           expect([...iterateRecords(input, count)]).toHaveLength(count);

@@ -55,8 +55,8 @@ const newRecord: fc.Arbitrary<NewRecord> = fc.record({
 const records = fc.array(newRecord, { minLength: 1, maxLength: 20 });
 
 describe("validateRecords with valid records", () => {
-  test("accepts any content and returns the max timestamp", () => {
-    fc.assert(
+  test("accepts any content and returns the max timestamp", async () => {
+    await fc.assert(
       fc.property(records, (all) => {
         const batch = buildBatch({ records: all, timestampMs: 5 });
         const expected = Math.max(-1, ...all.map(({ timestamp = -1 }) => Number(timestamp)));
@@ -115,8 +115,8 @@ describe("validateRecords with records that violate the topic's rules", () => {
 });
 
 describe("validateRecords with a malformed body", () => {
-  test("rejects exactly what iterateRecords rejects", () => {
-    fc.assert(
+  test("rejects exactly what iterateRecords rejects", async () => {
+    await fc.assert(
       fc.property(
         records,
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }),

@@ -23,8 +23,8 @@ function waiter(endOffset: number): Waiting {
 }
 
 describe("AckQueue", () => {
-  test("settles exactly the waiters whose offset is reached, once, in offset order", () => {
-    fc.assert(
+  test("settles exactly the waiters whose offset is reached, once, in offset order", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20)), fc.array(fc.nat(20)), (endOffsets, offsets) => {
         const queue = new AckQueue();
         const order: number[] = [];
@@ -133,8 +133,8 @@ describe("Deadlines", () => {
     return { clock, deadlines: new Deadlines({ clock, timers }, { granularityMs: 10 }) };
   }
 
-  test("expires a request never early and at most one granularity late", () => {
-    fc.assert(
+  test("expires a request never early and at most one granularity late", async () => {
+    await fc.assert(
       fc.property(fc.nat(1_000), fc.nat(1_000), (startMs, delayMs) => {
         const { clock, deadlines } = setUp();
         clock.advanceSync(startMs);
@@ -155,8 +155,8 @@ describe("Deadlines", () => {
     expect(isExpired).toBe(false);
   });
 
-  test("expires the rest of a bucket in order, despite repeated or reentrant cancellation", () => {
-    fc.assert(
+  test("expires the rest of a bucket in order, despite repeated or reentrant cancellation", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(9)), fc.array(fc.nat(9)), (before, byFirst) => {
         const { clock, deadlines } = setUp();
         const all = Array.from({ length: 10 }, (_, index) => index);

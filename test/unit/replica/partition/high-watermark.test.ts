@@ -13,8 +13,8 @@ describe("the high watermark", () => {
     expect(nextHighWatermark(0, 7, SINGLE_REPLICA)).toBe(7);
   });
 
-  test("never decreases", () => {
-    fc.assert(
+  test("never decreases", async () => {
+    await fc.assert(
       fc.property(
         fc.nat(),
         fc.integer({ min: -1 }),

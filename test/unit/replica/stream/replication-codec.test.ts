@@ -213,8 +213,8 @@ describe("the replication codec", () => {
     );
   });
 
-  test("round-trips any follower message, also through the .proto file", () => {
-    fc.assert(
+  test("round-trips any follower message, also through the .proto file", async () => {
+    await fc.assert(
       fc.property(followerMessage, (message) => {
         const encoded = encodeFollowerMessage(message);
         expect(decodeFollowerMessage(encoded)).toEqual(message);
@@ -223,8 +223,8 @@ describe("the replication codec", () => {
     );
   });
 
-  test("round-trips any leader message, also through the .proto file", () => {
-    fc.assert(
+  test("round-trips any leader message, also through the .proto file", async () => {
+    await fc.assert(
       fc.property(leaderMessage, (message) => {
         const encoded = encodeLeaderMessage(message);
         expect(decodeLeaderMessage(encoded)).toEqual(message);
@@ -314,7 +314,7 @@ describe("the replication codec", () => {
     ]);
   });
 
-  test("throws only ProtobufError on arbitrary input", () => {
+  test("throws only ProtobufError on arbitrary input", async () => {
     const anything = fc.oneof(
       bytes,
       // Valid messages with one corrupt byte.
@@ -326,7 +326,7 @@ describe("the replication codec", () => {
           return encoded;
         }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (input) => {
         for (const decode of [decodeFollowerMessage, decodeLeaderMessage]) {
           try {

@@ -47,8 +47,8 @@ describe.each([
   );
   const read = fc.tuple(fc.boolean(), fc.array(piece, { minLength: 1, maxLength: 5 }), fc.nat(30));
 
-  test("passes any bytes from either side unchanged, however they are split", () => {
-    fc.assert(
+  test("passes any bytes from either side unchanged, however they are split", async () => {
+    await fc.assert(
       fc.property(fc.array(read, { size: "medium" }), (reads) => {
         const { feed, passed, finish } = open(protocol);
         const sent = { requests: greeting, responses: "" };

@@ -151,8 +151,8 @@ const image: fc.Arbitrary<MetadataImage> = fc
   });
 
 describe("imageRecords", () => {
-  test("reproduces any image when replayed on the empty image", () => {
-    fc.assert(
+  test("reproduces any image when replayed on the empty image", async () => {
+    await fc.assert(
       fc.property(image, (each) => {
         expect(loaded(imageRecords(each), each)).toEqual(each);
       }),

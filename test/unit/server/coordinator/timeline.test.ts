@@ -26,14 +26,14 @@ test("hides uncommitted changes from committed reads, and rolls them back", () =
   ]);
 });
 
-test("matches a model that copies the map at every position", () => {
+test("matches a model that copies the map at every position", async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.tuple(fc.constant("set"), fc.nat(4), fc.nat(9)) },
     { weight: 3, arbitrary: fc.tuple(fc.constant("delete"), fc.nat(4), fc.nat(0)) },
     { weight: 2, arbitrary: fc.tuple(fc.constant("commit"), fc.nat(6), fc.nat(0)) },
     { weight: 2, arbitrary: fc.tuple(fc.constant("rollback"), fc.nat(6), fc.nat(0)) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const timeline = new Timeline();
       const map = new TimelineMap<number, number>(timeline);

@@ -43,8 +43,8 @@ test.each([
   ["uniform", assignUniformly],
 ])(
   "%s gives each partition to exactly one subscriber, and keeps its own result",
-  (_name, assign) => {
-    fc.assert(
+  async (_name, assign) => {
+    await fc.assert(
       fc.property(groups, (members) => {
         const result = assign(members);
         const next = members.map((member) => ({
@@ -63,8 +63,8 @@ test.each([
   },
 );
 
-test("uniform leaves no partition that a subscriber with two fewer could take", () => {
-  fc.assert(
+test("uniform leaves no partition that a subscriber with two fewer could take", async () => {
+  await fc.assert(
     fc.property(groups, (members) => {
       const result = assignUniformly(members);
       for (const { memberId, topics } of members) {
@@ -78,8 +78,8 @@ test("uniform leaves no partition that a subscriber with two fewer could take", 
   );
 });
 
-test("uniform moves the fewest partitions if all subscriptions are equal", () => {
-  fc.assert(
+test("uniform moves the fewest partitions if all subscriptions are equal", async () => {
+  await fc.assert(
     fc.property(groups, (members) => {
       const topics = topicsOf(members);
       const keys = topics.flatMap(keysOf);

@@ -189,7 +189,7 @@ test("after any requests and rejected appends, the compacted log restores the co
     fc.nat(4),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 25, size: "max" }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 25, size: "max" }), async (steps) => {
       const world = await ConsumerWorld.start();
       world.setTopics({ topic: 4, other: 2 });
       for (const [action, id, fault] of steps) {
@@ -264,7 +264,7 @@ test("no sequence of requests with colliding ids and protocols fails an assertio
     fault: fc.nat(9),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40, size: "max" }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40, size: "max" }), async (steps) => {
       const world = await ConsumerWorld.start();
       const joins: ReturnType<ConsumerWorld["join"]>[] = [];
       for (const { action, sender, instanceId, names, version, fault } of steps) {

@@ -322,10 +322,10 @@ function checkFailover({ state, follower }: Driver): void {
   }
 }
 
-test("any command sequence replays to the same durable state and loses no request", () => {
+test("any command sequence replays to the same durable state and loses no request", async () => {
   const reached = { Empty: 0, PreparingRebalance: 0, CompletingRebalance: 0, Stable: 0 };
   let offsets = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (sequence) => {
       const driver = new Driver();
       const generations = new Map<string, number>();

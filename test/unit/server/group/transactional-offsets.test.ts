@@ -273,7 +273,7 @@ test("the last committed record wins, in memory, after a reload and after compac
     producerId: fc.nat(2),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 16 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 4, maxLength: 16 }), async (steps) => {
       const world = await GroupWorld.open();
       const written: Written[] = [];
       const lastCommitted = () => written.findLast(({ status }) => status === "commit");

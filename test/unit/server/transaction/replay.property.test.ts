@@ -72,9 +72,9 @@ function checkTransition(before: TransactionMetadata, after: TransactionMetadata
   if (isPrepared(after)) expect(after.partitions).toEqual(before.partitions);
 }
 
-test("commands make only legal transitions, and replaying their records gives the same state", () => {
+test("commands make only legal transitions, and replaying their records gives the same state", async () => {
   const firstEpochs = fc.constantFrom(0, MAX_PRODUCER_EPOCH - 3);
-  fc.assert(
+  await fc.assert(
     fc.property(firstEpochs, fc.array(steps, { size: "+1" }), (producerEpoch, script) => {
       let finalizedVersion = 0;
       const cluster = {

@@ -29,8 +29,8 @@ function reach(list: EdgeList, from: number, mask: number): Set<number> {
   return reached;
 }
 
-test("components() groups the nodes that can reach each other", () => {
-  fc.assert(
+test("components() groups the nodes that can reach each other", async () => {
+  await fc.assert(
     fc.property(edgeLists, fc.constantFrom(1, 2, 3), (list, mask) => {
       const nodes = [...Array(NODES).keys()];
       const expected = new Set(
@@ -61,14 +61,14 @@ test("components() ignores nodes outside the given set", () => {
   expect(graph.components(1, [0, 1], (node) => node < 2)).toEqual([[0, 1]]);
 });
 
-test("shortestPath() returns a simple path over allowed edges exactly when one exists", () => {
+test("shortestPath() returns a simple path over allowed edges exactly when one exists", async () => {
   const query = fc.record({
     list: edgeLists,
     from: fc.nat(NODES - 1),
     to: fc.nat(NODES - 1),
     mask: fc.constantFrom(1, 2, 3),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(query, ({ list, from, to, mask }) => {
       fc.pre(from !== to);
       const graph = graphOf(list);

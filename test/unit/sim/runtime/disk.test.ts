@@ -97,7 +97,7 @@ describe("SimDisk", () => {
 
   test("keeps fsynced bytes when power is lost at any point of a later fsync", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(10_000), fc.nat(12), async (seed, count) => {
+      fc.property(fc.nat(10_000), fc.nat(12), async (seed, count) => {
         const { disk, run, steps } = diskWorld(seed);
         const process = disk.process();
         const file = await run(durableFile(process, "a", "durable"));

@@ -412,7 +412,7 @@ class ComparedLog {
 test("a compacted log matches the model across repeated crashes", async () => {
   const commands = fc.array(command, { minLength: 10, maxLength: 90, size: "max" });
   await fc.assert(
-    fc.asyncProperty(setups, commands, async (setup, list) => {
+    fc.property(setups, commands, async (setup, list) => {
       const compared = new ComparedLog(setup);
       await compared.open();
       for (const next of list) await compared.do(next);

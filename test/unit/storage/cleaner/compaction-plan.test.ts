@@ -129,8 +129,8 @@ describe("groupSegments", () => {
 });
 
 describe("OffsetMap", () => {
-  test("returns the latest offset of each key, like a Map", () => {
-    fc.assert(
+  test("returns the latest offset of each key, like a Map", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.string({ maxLength: 3 }), { maxLength: 500 }), (keys) => {
         const map = new OffsetMap({ keyCount: keys.length, maxBytes: 1_000_000 });
         const model = new Map<string, number>();

@@ -106,7 +106,7 @@ describe("NodeDisk", () => {
   test("reads back what was written, however it was split into buffers", async () => {
     const disk = new NodeDisk();
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 20 }),
         fc.nat(100),
         async (buffers, position) => {

@@ -41,7 +41,7 @@ function operations(one: fc.Arbitrary<Operation>, maxLength: number): fc.Arbitra
 test("a power loss after any number of restarts keeps exactly what was fsynced", async () => {
   const lives = fc.array(operations(withoutWriteback, 15), { minLength: 2, maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(lives, async (all) => {
+    fc.property(lives, async (all) => {
       const { machine, rules } = await start();
       let dirtyBytes = 0;
       for (const life of all) {
@@ -62,7 +62,7 @@ test("a power loss after any number of restarts keeps exactly what was fsynced",
 test("a kill at any system call, also of the reload, loses no completed operation", async () => {
   const scenario = fc.tuple(operations(anyOperation, 25), operations(anyOperation, 8));
   await fc.assert(
-    fc.asyncProperty(scenario, async ([before, after]) => {
+    fc.property(scenario, async ([before, after]) => {
       for (let fatalCall = 1; ; fatalCall += 1) {
         const { machine, rules } = await start();
         const interrupted = await runUntilKilled(machine.spawn(fatalCall), rules, before);
@@ -84,7 +84,7 @@ test("a kill at any system call, also of the reload, loses no completed operatio
 
 test("a kill at any system call and a restart change nothing that a power loss keeps", async () => {
   await fc.assert(
-    fc.asyncProperty(operations(withoutWriteback, 25), async (all) => {
+    fc.property(operations(withoutWriteback, 25), async (all) => {
       for (let fatalCall = 1; ; fatalCall += 1) {
         const { machine, rules } = await start();
         const interrupted = await runUntilKilled(machine.spawn(fatalCall), rules, all);
@@ -105,7 +105,7 @@ test("a kill at any system call and a restart change nothing that a power loss k
 test("a kill at any system call of concurrent fsyncs, writeback and writes loses nothing", async () => {
   const scenario = fc.tuple(operations(step, 20), operations(withoutWriteback, 6));
   await fc.assert(
-    fc.asyncProperty(scenario, async ([before, during]) => {
+    fc.property(scenario, async ([before, during]) => {
       for (let callsLeft = 1; ; callsLeft += 1) {
         const { machine, rules } = await start();
         const process = machine.spawn();

@@ -357,7 +357,7 @@ describe("VolatileDisk", () => {
 describe("VolatileDisk against a model of the Disk contract", () => {
   test("shows the process all its changes, and keeps exactly the fsynced ones after a kill", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
         const { volatile } = await mounted();
         const disk = volatile();
         const rules: Rules = { root: directory() };
@@ -371,7 +371,7 @@ describe("VolatileDisk against a model of the Disk contract", () => {
 
   test("keeps everything after flushAll and a kill", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const { volatile } = await mounted();
         const disk = volatile();
         const rules: Rules = { root: directory() };

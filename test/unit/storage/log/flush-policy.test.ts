@@ -23,7 +23,7 @@ describe("FlushPolicy.safeEndOffset", () => {
     expect(flushPolicy.safeEndOffset(0)).toBe(expected);
   });
 
-  test("is always a batch boundary between flushed and flushed + flush.messages - 1", () => {
+  test("is always a batch boundary between flushed and flushed + flush.messages - 1", async () => {
     const steps = fc.array(
       fc.oneof(
         fc.record({ kind: fc.constant("write"), count: fc.integer({ min: 1, max: 9 }) }),
@@ -31,7 +31,7 @@ describe("FlushPolicy.safeEndOffset", () => {
       ),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), steps, (flushMessages, run) => {
         const flushPolicy = policy(flushMessages);
         const boundaries = new Set([0]);

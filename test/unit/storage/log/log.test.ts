@@ -518,7 +518,7 @@ describe("a disk error fails the log", () => {
 describe("an unexpected error in the writer becomes an unhandled rejection", () => {
   const unhandled: unknown[] = [];
   const note = (error: unknown): void => void unhandled.push(error);
-  let before: NodeJS.UnhandledRejectionListener[] = [];
+  let before: ((reason: unknown, promise: Promise<unknown>) => void)[] = [];
   beforeEach(() => {
     // Vitest's own listeners would fail the run on the rejection that this test expects.
     before = process.listeners("unhandledRejection");
@@ -634,7 +634,7 @@ describe("read", () => {
       bytes: fc.integer({ min: 0, max: 400 }),
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(batch, { minLength: 1, maxLength: 40 }),
         fc.array(
           fc.record({

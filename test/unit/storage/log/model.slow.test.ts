@@ -283,7 +283,7 @@ function asEntry(completed: {
 
 test("the log matches a plain list of batches across truncations, rolls, deletions and restarts", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
       const run = new Run();
       await run.open(true);
       for (const one of steps) {

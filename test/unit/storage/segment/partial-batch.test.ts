@@ -42,7 +42,7 @@ test.each([
     const batches = await readAll(log);
 
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         reads,
         async ({ offset, readableCount, fittingCount, extraBytes, minOneBatch }) => {
           const endOffset = offset + readableCount;

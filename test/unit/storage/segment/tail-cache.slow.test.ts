@@ -296,7 +296,7 @@ describe("a log with a tail cache", () => {
 
   test("returns the same bytes as its files for any sequence of appends and reads", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ count: fc.integer({ min: 1, max: 5 }), size: fc.nat(3000) }), {
           minLength: 1,
           maxLength: 40,

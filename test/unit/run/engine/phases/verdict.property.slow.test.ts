@@ -84,7 +84,7 @@ function forAll(
   plans: Arbitrary<Step[]>,
   check: (result: Result, given: Given) => void | Promise<void>,
 ): Promise<void> {
-  const property = fc.asyncProperty(designs, plans, fc.boolean(), async (design, plan, bails) => {
+  const property = fc.property(designs, plans, fc.boolean(), async (design, plan, bails) => {
     const result = await playModel(design, plan, bails);
     expectTrueSum(result);
     await check(result, { design, plan, bails });
@@ -218,7 +218,7 @@ test.for([false, true])(
   "one-wait: with bail=%s, a retry topic costs at most its delay for each step that uses it",
   (bails) =>
     fc.assert(
-      fc.asyncProperty(designs, between(1, 20), between(0, 10), async (design, count, outage) => {
+      fc.property(designs, between(1, 20), between(0, 10), async (design, count, outage) => {
         const play = (reaction: Reaction) => {
           const step: Step = { stage: "ordinary", outageSeconds: outage, reaction };
           const last: Step = { ...step, stage: "irreversible", reaction: NONE };

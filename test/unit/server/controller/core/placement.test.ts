@@ -51,9 +51,9 @@ const fenced = (image: MetadataImage, ...ids: number[]) =>
   );
 
 describe("placement", () => {
-  test("uses distinct brokers, an active leader and as many racks as possible", () => {
+  test("uses distinct brokers, an active leader and as many racks as possible", async () => {
     const racks = fc.array(fc.constantFrom("a", "b", "c", null), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(racks, fc.nat(), fc.nat(), fc.uint8Array(), (names, factor, count, bits) => {
         const whole = racked(...names);
         const down = names.map((_rack, i) => i + 1).filter((id) => (bits[id] ?? 0) % 3 === 1);

@@ -2,9 +2,9 @@ import { fc } from "../../../../support/fast-check.ts";
 import { expect, test } from "vitest";
 import { recordBatches } from "../../../../../src/server/controller/core/record-batches.ts";
 
-test("keeps all records in order and respects the batch limits", () => {
+test("keeps all records in order and respects the batch limits", async () => {
   const sizes = fc.array(fc.nat({ max: 200 }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 10 }), (lengths, maxRecords) => {
       const records = lengths.map((length, index) => Buffer.alloc(length, index));
       const batches = recordBatches(records, { maxRecords, maxBytes: 500 });

@@ -243,12 +243,12 @@ describe("brokers that die at the same time", () => {
       }),
     );
 
-  test("the last min.insync.replicas of them stay candidates, in any order of detection and restart", () => {
+  test("the last min.insync.replicas of them stay candidates, in any order of detection and restart", async () => {
     const ids = [1, 2, 3];
     const order = fc.shuffledSubarray(ids, { minLength: 3 });
     // A positive id means that the broker is detected as dead, a negative one that it restarts.
     const news = fc.shuffledSubarray([...ids, ...ids.map((id) => -id)], { minLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(news, order, fc.constantFrom(1, 2, 3), (steps, replicas, min) => {
         let image = withMin(min, replicas);
         for (const [index, step] of steps.entries()) {

@@ -49,9 +49,12 @@ describe("stores", () => {
   });
 
   test("loads an encrypted PEM key whose line breaks a properties file has removed", () => {
-    const key = createPrivateKey(SERVER.key)
-      .export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "secret" })
-      .toString();
+    const key = createPrivateKey(SERVER.key).export({
+      type: "pkcs8",
+      format: "pem",
+      cipher: "aes-256-cbc",
+      passphrase: "secret",
+    });
     const locked = { ...INLINE_STORES, "ssl.keystore.key": key.replaceAll("\n", " ") };
     const { privateKey } = loadKeystore(
       resolve({ ...locked, "ssl.key.password": "secret" }).config,
