@@ -2,7 +2,7 @@
 # See docs/broker/docker.md for how to configure the image.
 
 # Install the dependencies before copying the sources, so that a source change reuses this layer.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /opt/holdfast
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
@@ -16,13 +16,13 @@ RUN npm run bundle && node scripts/copy-external-packages.mjs /opt/external \
   && npx esbuild scripts/environment-configs.mjs --bundle --platform=node --log-level=warning --outfile=/opt/environment-configs.cjs
 
 # The jars of Kafka's tools. This stage has only the bundled downloader, so other changes of the sources reuse it.
-FROM node:24-bookworm-slim AS jars
+FROM node:26-bookworm-slim AS jars
 COPY --from=build /opt/download.cjs /opt/
 ARG HOLDFAST_MAVEN_MIRROR
 RUN node /opt/download.cjs /opt/kafka/libs
 
 # A Java runtime with the modules that Kafka's tools use. The broker does not need it.
-FROM node:24-bookworm-slim AS java
+FROM node:26-bookworm-slim AS java
 # The JDK's installer needs a folder for manual pages, which the slim image lacks. jlink needs objcopy, from binutils.
 RUN mkdir -p /usr/share/man/man1 \
   && apt-get update -qq \
@@ -44,7 +44,7 @@ COPY docker/licenses/jars.json docker/licenses/
 COPY --from=tools /usr/share/doc/holdfast/java/VERSION /opt/java-version
 RUN node scripts/image-sbom.mjs "$(cat /opt/java-version)" > sbom.cdx.json
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # The licenses are those in sbom.cdx.json. Debian's packages have theirs in /usr/share/doc.
 LABEL org.opencontainers.image.title="Holdfast" \
       org.opencontainers.image.description="A replicated log broker that speaks the Kafka protocol, made for testing durability" \

@@ -1,4 +1,4 @@
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 WORKDIR /app
 RUN npm install --no-audit --no-fund pg@8.16.3
 COPY api.js api.mjs

@@ -1,5 +1,5 @@
 # Stands in for the public image postgres:15-bookworm on a machine that reaches no image registry.
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 RUN apt-get update -qq \
   && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends postgresql-15 >/dev/null \
   && install -d -o postgres -g postgres -m 700 /var/lib/postgresql/data
