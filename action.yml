@@ -10,7 +10,7 @@ inputs:
   archive:
     description: >-
       The path or URL of Holdfast's archive for the runner's platform.
-      Without it, the action builds its own checkout, which needs Node 20.19, or 22.12 or later.
+      Without it, the action builds its own checkout, which needs Node 26 or later.
   sha256:
     description: The checksum that the archive must have
   working-directory:
@@ -48,7 +48,7 @@ runs:
         INPUT_REPORT: ${{ inputs.report }}
       run: exec bash "$GITHUB_ACTION_PATH/scripts/action.sh"
     - if: ${{ !cancelled() && steps.holdfast.outputs.report != '' && inputs.artifact-name != '' }}
-      uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
       with:
         name: ${{ inputs.artifact-name }}
         path: ${{ steps.holdfast.outputs.report }}

@@ -28,10 +28,10 @@ jobs:
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
     steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
-      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: "20"
+          node-version: "26"
           cache: npm
       - run: npm ci --ignore-scripts
       - id: list
@@ -53,7 +53,7 @@ jobs:
       matrix:
         include: ${{ fromJSON(needs.list.outputs.jobs) }}
     steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: ./.github/actions/toolchains
         with:
           names: ${{ toJSON(matrix.toolchains) }}
@@ -67,7 +67,7 @@ jobs:
           kept=CI,HOLDFAST_BUILT,HOLDFAST_INSTALL,JAVA_HOME
           ${AS_ROOT:+sudo "--preserve-env=$kept" env "PATH=$PATH"} npm run "test:$TIER" -- "${checks[@]}"
       - if: always()
-        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: ${{ matrix.job }}
           path: test-results

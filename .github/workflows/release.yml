@@ -25,7 +25,7 @@ jobs:
       rehearsal: ${{ steps.plan.outputs.rehearsal }}
       toolchains: ${{ steps.plan.outputs.toolchains }}
     steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - id: plan
         run: bash scripts/release/plan.sh >> "$GITHUB_OUTPUT"
         env: &owner
@@ -73,27 +73,24 @@ jobs:
     env:
       HOLDFAST_ARTIFACTS: artifacts/${{ matrix.platform }}
     steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       # The artifacts carry this Node, so it must be an LTS release that still gets security fixes.
-      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: "24"
+          node-version: "26"
           check-latest: true
       - if: needs.check.outputs.artifacts == 'all'
-        uses: actions/setup-java@cf277c60eb25467037889841efdb72551f06f6c3 # v4.9.1
-        with:
-          distribution: temurin
-          java-version: "17"
+        uses: ./.github/actions/java
       - if: needs.check.outputs.artifacts == 'all'
-        uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
+        uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - if: needs.check.outputs.artifacts == 'all'
-        uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff # v5.6.0
+        uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with:
-          go-version: stable
+          go-version: "1.27"
           cache: false
       - run: npm ci
       # npm rejects a trusted publisher's package unless it names this repository. The README's relative links need it too.
@@ -109,7 +106,7 @@ jobs:
         env:
           HOLDFAST_BUILT: "1"
         run: npx vitest run --project artifacts
-      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      - uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: platform-${{ matrix.platform }}
           path: artifacts
@@ -121,11 +118,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: ./.github/actions/toolchains
         with:
           names: ${{ needs.check.outputs.toolchains }}
-      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+      - uses: actions/download-artifact@9000827ccba6bdab643e8b6fd33ac0654aef8333 # v8.0.2
         with:
           name: platform-linux-x64
           path: artifacts
@@ -141,20 +138,20 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: ./.github/actions/release-tools
         with:
           targets: ${{ needs.check.outputs.targets }}
-      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+      - uses: actions/download-artifact@9000827ccba6bdab643e8b6fd33ac0654aef8333 # v8.0.2
         with:
           pattern: platform-*
-          # Each upload has its platform's directory. From v5, the action creates none for a single match.
+          # Each upload has its platform's directory. The action creates none for a single match.
           merge-multiple: true
           path: artifacts
       # linux-x64 comes last, so its npm package and JUnit extension are published: the ones that were rehearsed.
       - run: bash scripts/release/prepare.sh release artifacts/*
         env: *owner
-      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      - uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: release
           path: release
@@ -170,7 +167,7 @@ jobs:
       contents: write # For the release on GitHub
       id-token: write # For npm's trusted publishing
     steps:
-      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: ./.github/actions/release-tools
         with:
           targets: ${{ needs.check.outputs.targets }}

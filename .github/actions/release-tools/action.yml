@@ -10,11 +10,11 @@ runs:
   using: composite
   steps:
     # Trusted publishing needs npm 11.5.1 or later.
-    - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+    - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
       with:
-        node-version: "24"
+        node-version: "26"
     - if: inputs.targets != 'npm'
-      uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
     - if: inputs.targets != 'npm'
       shell: bash
       run: |

@@ -10,29 +10,22 @@ inputs:
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+    - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
       with:
-        node-version: "20"
+        node-version: "26"
         cache: npm
-    # The `npm pack` of Node 20's npm 10 ignores --ignore-scripts, and so rebuilds dist while other suites use it.
-    - shell: bash
-      run: npm install --global npm@11
-    # The pinned Python clients have no wheels for the newest releases of Python.
-    - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
+    - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
       with:
-        python-version: "3.11"
+        python-version: "3.15"
     - if: contains(fromJSON(inputs.names), 'kafka')
-      uses: actions/setup-java@cf277c60eb25467037889841efdb72551f06f6c3 # v4.9.1
-      with:
-        distribution: temurin
-        java-version: "17"
+      uses: ./.github/actions/java
     - if: contains(fromJSON(inputs.names), 'kafka')
       shell: bash
-      run: sudo apt-get update && sudo apt-get install -y kcat libzstd-dev maven zlib1g-dev
+      run: sudo apt-get update && sudo apt-get install -y kcat libzstd-dev zlib1g-dev
     - if: contains(fromJSON(inputs.names), 'go')
-      uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff # v5.6.0
+      uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
       with:
-        go-version: stable
+        go-version: "1.27"
         cache-dependency-path: test/compat/*/go.sum
     - if: contains(fromJSON(inputs.names), 'chromium')
       shell: bash
@@ -41,16 +34,16 @@ runs:
       shell: bash
       run: docker info && docker compose version
     - if: contains(fromJSON(inputs.names), 'kubernetes')
-      uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
     - if: contains(fromJSON(inputs.names), 'micromamba')
-      uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
     # The suite downloads the package, for which the package lists must be current.
     - if: contains(fromJSON(inputs.names), 'prometheus')
       shell: bash
       run: sudo apt-get update
     - if: contains(fromJSON(inputs.names), 'qemu')
       shell: bash
-      run: sudo apt-get update && sudo apt-get install -y --no-install-recommends qemu-user libstdc++6-arm64-cross
+      run: sudo apt-get update && sudo apt-get install -y --no-install-recommends qemu-user libatomic1-arm64-cross libstdc++6-arm64-cross
     # The tests start servers of their own. The runner's image has PostgreSQL.
     - if: contains(fromJSON(inputs.names), 'redis')
       shell: bash
