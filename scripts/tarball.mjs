@@ -1,5 +1,5 @@
 // npm run tarball [-- DIR]: packs an existing dist as the npm package, and prints the tarball's path. Unlike
-// `npm run artifacts -- npm`, it needs no Node 24.
+// `npm run artifacts -- npm`, it works with any build of Node.
 import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { BuildError } from "./artifacts/build-error.mjs";

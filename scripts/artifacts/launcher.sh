@@ -41,6 +41,8 @@ diagnose() (
     echo "This build is for $built_for, but this machine is $platform; use the build for $platform."
   elif [ ! -x "$1/runtime/node" ]; then
     echo "$1/runtime/node is not executable; run chmod +x on it, or move Holdfast off a file system that is mounted noexec."
+  elif ldd "$1/runtime/node" 2>&1 | grep -q 'libatomic.*not found'; then
+    echo "The bundled Node runtime needs libatomic.so.1; install the package libatomic1 (Debian, Ubuntu) or libatomic (Fedora, RHEL)."
   else
     echo "The bundled Node runtime does not start ($("$1/runtime/node" --version 2>&1 | head -n 1)); use Holdfast's npm package with a Node that does."
   fi

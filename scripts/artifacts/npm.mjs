@@ -51,8 +51,7 @@ export async function writePublishedManifest(directory) {
 }
 
 async function pack(...flags) {
-  // Before version 11, npm runs `prepare` regardless, whose output must stay out of the JSON.
-  const args = ["pack", "--json", "--ignore-scripts", "--foreground-scripts=false", ...flags];
+  const args = ["pack", "--json", "--ignore-scripts", ...flags];
   const { stdout } = await promisify(execFile)("npm", args);
   // npm 12 prints an object keyed by package name, and npm 11 an array.
   return Object.values(JSON.parse(stdout))[0];

@@ -38,11 +38,8 @@ export async function buildWheel({ engineDirectory, outputDirectory, platform })
 /** Returns the tag of the oldest system on which the runtime starts, so that pip rejects older ones. */
 async function platformTagOf(platform, runtime) {
   const isArm = platform.endsWith("-arm64");
-  if (platform.startsWith("darwin-")) {
-    // Node 24 needs macOS 13.5, and a tag can name only a major version.
-    const { stdout } = await promisify(execFile)(runtime, ["-p", "process.versions.node"]);
-    return `macosx_${Number.parseInt(stdout, 10) < 24 ? 11 : 14}_0_${isArm ? "arm64" : "x86_64"}`;
-  }
+  // Node 26 needs macOS 13.5, and a tag can name only a major version.
+  if (platform.startsWith("darwin-")) return `macosx_14_0_${isArm ? "arm64" : "x86_64"}`;
   const symbolVersions = (await readFile(runtime, "latin1")).matchAll(/\0GLIBC_2\.(\d+)/g);
   const minors = Array.from(symbolVersions, ([, minor]) => Number(minor));
   if (minors.length === 0) {

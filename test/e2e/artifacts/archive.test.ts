@@ -140,6 +140,11 @@ describe("the launcher", () => {
     { uname: `echo ${otherCpu}`, ldd: ":", message: /is for .* use the build for darwin-/ },
     { uname: "echo FreeBSD amd64", ldd: ":", message: /no build for FreeBSD amd64; use Linux/ },
     { uname: "echo Linux x86_64", ldd: "echo musl libc >&2", message: /needs glibc, .* musl/ },
+    {
+      uname: '/usr/bin/uname "$@"',
+      ldd: "echo 'libatomic.so.1 => not found'",
+      message: /install the package libatomic1/,
+    },
     { uname: '/usr/bin/uname "$@"', ldd: ":", message: /does not start \(GLIBC_2.28 not found\)/ },
   ])("explains a runtime that does not start: $message", async ({ uname, ldd, message }) => {
     const programs = {

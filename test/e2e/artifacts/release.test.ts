@@ -58,8 +58,8 @@ test("the SBOM lists exactly the archive's bundled packages, installed packages 
   expect(listed).toHaveLength(shipped.size);
 });
 
-test("the archive carries Node 24", async () => {
-  expect(await outputOf(join(engine, "runtime/node"), ["--version"])).toMatch(/^v24\./);
+test("the archive carries Node 26", async () => {
+  expect(await outputOf(join(engine, "runtime/node"), ["--version"])).toMatch(/^v26\./);
 });
 
 test("the source maps unpack beside the bundle, and contain their sources", async () => {
