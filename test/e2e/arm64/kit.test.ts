@@ -30,7 +30,7 @@ test.skipIf(isUnavailable)(
 
     expect(exitCode, stdout + stderr).toBe(0);
     expect(stdout.trimEnd().split("\n")).toEqual([
-      "Node 24 on arm64",
+      "Node 26 on arm64",
       "before: durable 100, unsynced 100",
       "after: durable 100, unsynced 0",
     ]);

@@ -14,12 +14,9 @@ const FOLDER = "test/e2e/ecosystem/node-clients";
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"];
 
 let cluster: Cluster;
-let newestNode: string;
 
 beforeAll(async () => {
   await outputOf("bash", [`${FOLDER}/install.sh`]);
-  const printPath = ["scripts/with-node.sh", "26", "node", "-p", "process.execPath"];
-  newestNode = (await outputOf("bash", printPath)).trim();
   // `storedCodecs` reads segment files, which lag behind under the emulated page cache.
   cluster = await startCluster({
     profile: "durable",
@@ -107,8 +104,7 @@ test("a microservice handles an event, and its client gets a reply and an error"
 function run<T>(program: string, ...args: (string | number)[]): Promise<T> {
   return jsonOutputOf<T>("env", [
     `NODE_PATH=${join(PEERS_FOLDER, "node-clients/node_modules")}`,
-    // @platformatic/kafka needs Node 22 or later.
-    program === "platformatic" ? newestNode : process.execPath,
+    process.execPath,
     ...[`${FOLDER}/${program}.cjs`, cluster.bootstrapServers, ...args.map(String)],
   ]);
 }

@@ -1,5 +1,5 @@
 // What keeps a node's start short (see scripts/bundle.mjs). These tests check the causes, and measure no time.
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import {
   chownSync,
@@ -18,13 +18,6 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { killProcessesIn, registerProcess } from "../../support/child-processes.ts";
-
-/** The Node of the image and the artifacts. Unlike Node 20, it has a compile cache. */
-const NODE_24 = execFileSync(
-  "bash",
-  ["scripts/with-node.sh", "24", "node", "--print", "process.execPath"],
-  { encoding: "utf8" },
-).trim();
 
 /** A copy of the built package, which has never run. */
 let installation: string;
@@ -54,7 +47,7 @@ async function runNode(signal: NodeJS.Signals, env: NodeJS.ProcessEnv = {}): Pro
     "holdfast.admin.address=127.0.0.1:0",
     "log.dirs=data",
   ].flatMap((each) => ["--override", each]);
-  const node = spawn(NODE_24, ["bin/broker", ...args], { cwd: installation, env });
+  const node = spawn(process.execPath, ["bin/broker", ...args], { cwd: installation, env });
   registerProcess(node, installation);
   const exited = once(node, "exit");
   for await (const line of createInterface(node.stdout)) {

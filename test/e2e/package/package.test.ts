@@ -68,10 +68,10 @@ describe("the tarball", () => {
 
   test("is also built by npm 12, which skips the install scripts of dependencies", async () => {
     const folder = await mkdtemp(join(project.directory, "npm-12-"));
-    const withNpm12 = ["scripts/with-node.sh", "26", "npx", "--yes", "--package=npm@12.2.3", "--"];
-    // With an empty CACHE, with-node.sh also has to download the Node that builds the artifacts.
+    const withNpm12 = ["--yes", "--package=npm@12.2.3", "--"];
+    // With an empty CACHE, with-node.sh downloads Node again if it cannot use the installed one.
     const build = ["env", `CACHE=${folder}`, "npm", "run", "artifacts", "--", "npm"];
-    await outputOf("bash", [...withNpm12, ...build, "--out", folder]);
+    await outputOf("npx", [...withNpm12, ...build, "--out", folder]);
 
     const { version } = await readJson<Manifest>("package.json");
     const filesOf = async (tarball: string) =>

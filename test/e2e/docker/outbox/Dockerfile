@@ -1,6 +1,6 @@
 FROM node:26-bookworm-slim
 WORKDIR /app
-RUN npm install --no-audit --no-fund pg@8.16.3
+RUN npm install --no-audit --no-fund pg@8.23.1
 COPY api.js api.mjs
 USER node
 CMD ["node", "api.mjs"]
