@@ -26,6 +26,6 @@ if [ ! -x "$PY" ]; then
   python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
   python3 -m venv "$CACHE/venv"
 fi
-"$PY" -c 'import confluent_kafka' 2>/dev/null || "$PY" -m pip install -q confluent-kafka==2.16.2
+"$PY" -m pip install -q --disable-pip-version-check confluent-kafka==2.16.2
 
 echo "Apache Kafka $KV and its clients are installed in $CACHE"
