@@ -5,11 +5,8 @@ requests, the parameters' types and the declared result with the document, and r
 nothing but what the document describes.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
-import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
@@ -18,11 +15,6 @@ from urllib.request import ProxyHandler, build_opener
 import pytest
 
 from holdfast_kafka import Cluster, start_cluster, types
-
-if sys.version_info >= (3, 10):
-    from types import UnionType
-else:
-    pytest.skip("Evaluating the annotations needs Python 3.10.", allow_module_level=True)
 
 Schema = dict[str, Any]
 
@@ -155,7 +147,7 @@ def exercise(method: Callable[..., object]) -> None:
 
 def check_type(hint: Any, schema: Schema, path: str, *, is_input: bool = False) -> None:
     """Checks that a Python type and a schema allow the same JSON types, names and properties."""
-    members = get_args(hint) if get_origin(hint) in (Union, UnionType) else (hint,)
+    members = get_args(hint) if get_origin(hint) is Union else (hint,)
     if is_input:
         members = tuple(member for member in members if member is not type(None))
     variants = variants_of(schema)

@@ -158,6 +158,12 @@ export class UserWithoutNode {
       if (folder.includes("node_modules")) continue;
       for (const name of readdirSync(folder)) programs.set(name, join(folder, name));
     }
+    // A version manager's python3 may be in a home directory, which would leave the user with the system's older one.
+    const interpreter = "import os, sys; print(os.path.realpath(sys.executable))";
+    programs.set(
+      "python3",
+      execFileSync("python3", ["-c", interpreter], { encoding: "utf8" }).trim(),
+    );
     const links = [...programs].filter(([name]) => !NODE_PROGRAMS.has(name));
     await Promise.all(links.map(([name, path]) => symlink(path, join(this.#root, "bin", name))));
   }

@@ -3,13 +3,13 @@
 A result has more keys than are declared here. `GET /openapi.json` describes them all.
 """
 
-from typing import Literal, Optional, TypedDict, Union
+from typing import Literal, TypedDict
 
-NodeSelector = Union[int, str]
+NodeSelector = int | str
 """A node id, "all", "controller", "leader:TOPIC/PARTITION", "coordinator:GROUP" or
 "transaction-coordinator:TRANSACTIONAL_ID"."""
 
-ConfigValue = Union[str, int, float, bool]
+ConfigValue = str | int | float | bool
 
 Profile = Literal["durable", "kafka"]
 
@@ -104,45 +104,45 @@ ScenarioName = Literal[
 class Node(TypedDict):
     id: int
     state: Literal["starting", "running", "paused", "stopped", "killed", "powered-off", "crashed"]
-    pid: Optional[int]
-    advertisedAddress: Optional[str]
+    pid: int | None
+    advertisedAddress: str | None
 
 
 class Replica(TypedDict):
     """The exclusive end offsets of one replica's log. Each is None if it is unknown."""
 
     node: int
-    logEndOffset: Optional[int]
-    highWatermark: Optional[int]
-    fsyncedOffset: Optional[int]
+    logEndOffset: int | None
+    highWatermark: int | None
+    fsyncedOffset: int | None
 
 
 class Partition(TypedDict):
     topic: str
     partition: int
-    leader: Optional[int]
+    leader: int | None
     replicas: list[int]
     isr: list[int]
-    highWatermark: Optional[float]
+    highWatermark: float | None
     logs: list[Replica]
 
 
 class Status(TypedDict):
     nodes: list[Node]
-    controller: Optional[int]
+    controller: int | None
     partitions: list[Partition]
 
 
 class Header(TypedDict):
     key: str
-    value: Optional[str]
+    value: str | None
 
 
 class TopicRecord(TypedDict):
     partition: int
     offset: int
-    key: Optional[str]
-    value: Optional[str]
+    key: str | None
+    value: str | None
     headers: list[Header]
 
 
@@ -155,8 +155,8 @@ class Finding(TypedDict):
     kind: FindingKind
     severity: Literal["error", "known", "warning"]
     message: str
-    topic: Optional[str]
-    partition: Optional[int]
+    topic: str | None
+    partition: int | None
     count: int
 
 
