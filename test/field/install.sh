@@ -15,7 +15,7 @@ apt_install() { bash "$tests/support/apt.sh" install "$@"; }
 install_software() {
   if [ -f install.sh ]; then bash install.sh "$target"; return; fi
   if [ -f requirements.txt ]; then
-    python3 -m venv "$target"
+    "$python" -m venv "$target"
     "$target/bin/pip" install -q --disable-pip-version-check -r requirements.txt
   fi
   if [ -f package.json ]; then
@@ -42,9 +42,12 @@ for server in "${@:2}"; do
   esac
 done
 
-# Applications with the same packages and compiled sources share an installation.
+python=
+[ ! -f requirements.txt ] || python=$(bash "$tests/field/python.sh")
+
+# Applications with the same interpreter, packages and compiled sources share an installation.
 inputs='.*(\.(java|go)|/(install\.sh|requirements\.txt|package\.json|go\.mod|pom\.xml)|/src/.*)'
-hash=$({ echo "$KV"; find . -type f -regextype egrep -regex "$inputs" | sort | xargs cat "$script"; } | sha256sum)
+hash=$({ echo "$KV $python"; find . -type f -regextype egrep -regex "$inputs" | sort | xargs cat "$script"; } | sha256sum)
 target=$CACHE/field/${hash:0:16}
 exec 9>"$target.lock"
 flock 9
