@@ -3,7 +3,7 @@
 set -e
 cd "$(dirname "$0")"
 . ../support/kafka/env.sh
-AIOKAFKA=0.14.0
+AIOKAFKA=0.15.0
 
 "$PY" -c "import aiokafka, cramjam, sys; sys.exit(aiokafka.__version__ != '$AIOKAFKA')" 2>/dev/null ||
   "$CACHE/venv/bin/pip" install -q "aiokafka[lz4,snappy,zstd]==$AIOKAFKA"
