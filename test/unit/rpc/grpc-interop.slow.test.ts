@@ -1,9 +1,5 @@
 import { once } from "node:events";
-import {
-  createServer as createHttp2Server,
-  type ServerHttp2Stream,
-  type ServerHttp2Stream,
-} from "node:http2";
+import { createServer as createHttp2Server, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server as NetServer } from "node:net";
 import { PassThrough } from "node:stream";
 import { promisify } from "node:util";

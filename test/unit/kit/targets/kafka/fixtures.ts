@@ -42,7 +42,8 @@ export async function startRepository() {
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
     requests.push(request);
-    const queue = responses.get(request.url!.replace("/maven2/", "")) ?? [404];
+    // A client sends the whole URL to a proxy.
+    const queue = responses.get(request.url!.replace(/^.*\/maven2\//, "")) ?? [404];
     const next = queue.length > 1 ? queue.shift() : queue[0];
     if (typeof next === "number") response.writeHead(next).end();
     else if (next instanceof URL) response.writeHead(302, { location: next.href }).end();
