@@ -14,8 +14,6 @@ updates:
       - dependency-name: holdfast-kafka
       # The types follow the oldest supported Node.
       - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
-      # 1.10.6 is four times as fast as 1.10.8 on large batches. Measure before you upgrade.
-      - dependency-name: "@node-rs/crc32"
       # typedoc 0.28 supports TypeScript up to 6.0.
       - { dependency-name: typescript, versions: [">=6.1"] }
 

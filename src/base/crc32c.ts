@@ -29,12 +29,10 @@ function loadPure(): Checksum {
 
 function loadNative(): Checksum | null {
   try {
-    // The package loads its platform binary here, and throws if none was published. It is pinned to
-    // 1.10.6 because the 1.10.8 binaries do not inline the CPU's CRC instruction (4.8 GB/s on
-    // x86-64).
+    // The package loads its platform binary here, and throws if none was published.
     return (require("@node-rs/crc32") as { crc32c: Checksum }).crc32c;
   } catch {
-    // Fall back to JavaScript: same result, but slower (1.4 against 20 GB/s).
+    // Fall back to JavaScript: same result, but slower (1.4 against 5 GB/s).
     return null;
   }
 }
