@@ -414,17 +414,19 @@ function field(name: string, minutes: number, env = ""): Check {
     name: `field-${name}`,
     files,
     env,
-    needs: ["kafka", "go", "redis"],
+    needs: ["kafka", "go", "redis", "micromamba"],
   });
 }
 
 function score(name: string, minutes: number, selection: string): Check {
   const command = `npm run score -- ${selection} --out "$RESULTS"`;
-  return withKafka(program(`score-${name}`, minutes, command, "go", "redis"));
+  return withKafka(program(`score-${name}`, minutes, command, "go", "redis", "micromamba"));
 }
 
 /** Returns a check that explores one variant of the corpus. */
 function explored(name: string, minutes: number, flags: string): Check {
   const command = `${TSX} test/field/explore.ts ${name} --out "$RESULTS" ${flags}`;
-  return withKafka(program(`explore-${name.split("/")[0]!}`, minutes, command, "go", "redis"));
+  return withKafka(
+    program(`explore-${name.split("/")[0]!}`, minutes, command, "go", "redis", "micromamba"),
+  );
 }
