@@ -8,15 +8,15 @@ describe.each(["bin/holdfast", "bin/broker"])("%s", (launcher) => {
     return spawnSync(process.execPath, args, { encoding: "utf8" });
   }
 
-  test.each(["18.20.8", "20.18.3", "21.7.3", "22.11.0"])("rejects Node %s", (node) => {
+  test.each(["20.19.0", "22.12.0", "24.0.0", "25.9.0"])("rejects Node %s", (node) => {
     expect(printVersionOn(node)).toMatchObject({
       status: 1,
       stdout: "",
-      stderr: `Holdfast does not run on Node ${node}: use Node 20.19, or 22.12 or later.\n`,
+      stderr: `Holdfast does not run on Node ${node}: use Node 26 or later.\n`,
     });
   });
 
-  test.each(["20.19.0", "22.12.0", "24.0.0"])("accepts Node %s", (node) => {
+  test.each(["26.0.0", "27.0.0"])("accepts Node %s", (node) => {
     expect(printVersionOn(node)).toMatchObject({ status: 0, stderr: "" });
   });
 });
