@@ -6,13 +6,13 @@
 //
 // The packages in EXTERNAL_PACKAGES are loaded from node_modules. Every other package is bundled, in the version of
 // our lock file. npm ignores the lock file and the `overrides` of a dependency, so only bundling protects users from a
-// transitive dependency that drops Node 20. The licenses go to dist/bin/THIRD-PARTY-NOTICES.txt, with the text in
+// transitive dependency that drops Node 26. The licenses go to dist/bin/THIRD-PARTY-NOTICES.txt, with the text in
 // scripts/licenses for a package that lacks its own.
 //
 // Tests start and kill brokers often, so a broker should serve its first request within 400 ms. Loading its hundreds of
 // modules one by one would take most of that. Libraries that only some configurations need, such as gRPC, those for TLS,
-// prom-client and fastify, are imported lazily. A slow machine with Node 20, which compiles 3 MB of JavaScript at every
-// start, misses the goal. test/e2e/integration/startup.test.ts lists the packages that a single node loads.
+// prom-client and fastify, are imported lazily. test/e2e/integration/startup.test.ts lists the packages that a single
+// node loads.
 //
 // We ship no V8 code cache. It would have 8 MB, fit only the Node release and the platform that built it, and need the
 // broker as one script. See bin/compile-cache.js instead.
@@ -61,7 +61,7 @@ const catalog = await evaluatedModule("src/kit/control/api/catalog.ts");
 const common = {
   bundle: true,
   platform: "node",
-  target: "node20",
+  target: "node26",
   external: [...EXTERNAL_PACKAGES, ...UNUSED_PACKAGES],
   metafile: true,
   logLevel: "warning",
@@ -118,6 +118,8 @@ function bundleForwarder() {
     entryPoints: ["src/run/application/compose/forwarder-main.ts"],
     outfile: "dist/bin/forwarder.cjs",
     format: "iife",
+    // It runs on the Node of the container's image, which the user may choose (see HOLDFAST_FORWARDER_IMAGE).
+    target: "node20",
   });
 }
 

@@ -76,7 +76,7 @@ async function bundleHost(): Promise<string> {
     packages: "external",
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
   });
   return outfile;
 }

@@ -36,7 +36,7 @@ function sitesOf(path: string, name: string): SourceSite[] {
   const source = ts.createSourceFile(
     path,
     readFileSync(path, "utf8"),
-    ts.ScriptTarget.ES2023,
+    ts.ScriptTarget.Latest,
     true,
   );
   const sites: SourceSite[] = [];
