@@ -1,6 +1,6 @@
 "use strict";
 
-// Turns on Node's compile cache for the modules that this process loads next. Node 20 has none.
+// Turns on Node's compile cache for the modules that this process loads next.
 //
 // Node runs the bytecode that it finds in the cache, so the cache is kept beside the code, where only a user who could
 // replace the code can replace it. Only the owner of the installation uses it: a run as root would otherwise leave
@@ -19,7 +19,7 @@ const dist = join(__dirname, "..", "dist");
 const cache = join(dist, "compile-cache");
 
 try {
-  if (enableCompileCache !== undefined && statSync(dist).uid === process.geteuid?.()) {
+  if (statSync(dist).uid === process.geteuid?.()) {
     mkdirSync(cache, { recursive: true, mode: 0o700 });
     enableCompileCache(cache);
   }

@@ -1,11 +1,11 @@
 // Frees dead message buffers with minor garbage collections (scavenges), before they force a full one.
 //
 // V8 starts a scavenge when its young generation is full. A buffer takes only a few words there, because its bytes are
-// external memory. On Node 24 and 26, dead buffers therefore reach V8's limit for external memory first, and about every
+// external memory. Dead buffers therefore reach V8's limit for external memory first, and about every
 // 64 MiB cost a full collection (nodejs/node#61967).
 //
-// Under replication, the scavenges avoid nearly all of those collections, and save a fifth of the CPU time or more. On
-// Node 20 they make little difference. They do not replace HEAP_GROWTH_FLAG, without which full collections stay frequent.
+// Under replication, the scavenges avoid nearly all of those collections, and save a fifth of the CPU time or more.
+// They do not replace HEAP_GROWTH_FLAG, without which full collections stay frequent.
 //
 // The heap belongs to the process, so this module has one state, and is not a port.
 import { getHeapStatistics, setFlagsFromString } from "node:v8";

@@ -50,7 +50,7 @@ const MAX_CONNECTIONS = 4_096;
  * one, a slow link does not look dead: the ack of a ping waits behind at most one
  * window, however large the message, and the listener receives window updates in the meantime.
  *
- * The other direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node 20 stops
+ * The other direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node may stop
  * reading while a write is pending, so two ends that both filled their socket buffers would deadlock.
  */
 const WINDOW_BYTES: Record<RpcWindow, number> = { small: 128 * 1024, large: 8 * 1024 * 1024 };
@@ -141,8 +141,8 @@ export class GrpcRpc implements Rpc {
   }
 
   #createClient(address: RpcAddress, window: RpcWindow, onResolved: () => void): Client {
-    // The host comes from another node. grpc-js throws on a line break, and the resolver of Node 20
-    // would cut the name off at a zero byte. With a space instead, the lookup simply fails.
+    // The host comes from another node. grpc-js throws on a line break, and `dns.lookup` on a
+    // zero byte. With a space instead, the lookup simply fails.
     const host = address.host.replaceAll(/[^!-~]/g, " ") || "localhost";
     // The scheme is explicit because a host may be named like one, such as "unix".
     const scheme = isIP(host) === 0 ? LOOKUP_SCHEME : "dns";

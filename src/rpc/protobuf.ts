@@ -12,7 +12,7 @@ import { uvarintBytes } from "../protocol/codec/uvarint.ts";
 // schema. This file adds the size and range checks that protobufjs does not have.
 //
 // protobufjs needs no `protoc`, and decodes `bytes` fields as views of the input. The alternatives copy more often, or
-// require Node 22 or a native compiler. We ship only version 8, whose parser the schema registry needs. grpc-js depends
+// require a native compiler. We ship only version 8, whose parser the schema registry needs. grpc-js depends
 // on version 7 through `@grpc/proto-loader`, which is not bundled, and which the tests use as an independent peer.
 
 /** Thrown when bytes from a peer are not a valid message. */

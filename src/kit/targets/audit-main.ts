@@ -1,7 +1,7 @@
 // The entry point of an audit process (dist/bin/audit.js). An audit computes for seconds without a
 // pause, so it cannot run in the supervisor, on which requests with a fault wait.
 import { once } from "node:events";
-import nodeModule from "node:module";
+import { flushCompileCache } from "node:module";
 import { auditCluster } from "../../audit/report/audit.ts";
 import { withRunWarnings } from "../../audit/report/findings/warnings.ts";
 import type { AuditRequest } from "../../audit/checks/results/types.ts";
@@ -30,8 +30,8 @@ export interface AuditUpdate extends Pick<AuditJob, "brokers"> {
 }
 
 process.on("disconnect", () => process.exit(0));
-// The supervisor ends this process with SIGKILL, so Node would never write the compile cache. Node 20 has none.
-(nodeModule as { flushCompileCache?: () => void }).flushCompileCache?.();
+// The supervisor ends this process with SIGKILL, so Node would never write the compile cache.
+flushCompileCache();
 for (;;) {
   // The supervisor is our own program, so its message needs no validation. If the audit fails, the
   // rejection ends the process, and the supervisor reports its output.

@@ -3,7 +3,8 @@ import { must } from "../../base/assert.ts";
 
 /**
  * Zstandard, using the reference implementation compiled to WebAssembly. The pure JavaScript
- * decoders can loop for seconds on ten malicious bytes.
+ * decoders can loop for seconds on ten malicious bytes. `node:zlib` sets up a stream for each
+ * call, and so takes two to five times as long to decompress a batch of up to 1 KB.
  *
  * The decoder needs its output size in advance, so the frame and block headers are parsed first to
  * bound it. Corrupt input throws a plain Error, which compression.ts converts to a KafkaError.

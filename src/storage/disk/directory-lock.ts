@@ -90,7 +90,7 @@ export async function takeDirectoryLock(
 export async function takeLocalLock(realPath: string): Promise<DiskLock> {
   // Such a drive usually ignores case, and a real path keeps the caller's spelling.
   const hash = createHash("sha256").update(realPath.toLowerCase()).digest("hex");
-  // Node 20 pads a shorter name to the size of `sun_path`. Later versions do not, and would miss the lock.
+  // The name fills `sun_path`. Earlier builds lock this name, so with another one, two nodes could open one directory.
   const name = `\0holdfast-lock-${hash}`.padEnd(108, "-");
   const server = net.createServer((connection) => connection.destroy()).unref();
   await listen(server, name, realPath).catch((error: unknown) => {

@@ -54,22 +54,8 @@ export function initialState(brokerIds: readonly number[]): State {
   };
 }
 
-/** Returns `{ ...state, ...changes }`. On Node 20, that expression would take most of a search's time. */
 export function changed(state: State, changes: Partial<State>): State {
-  const copy: State = {
-    metadata: state.metadata,
-    leaderEpoch: state.leaderEpoch,
-    logs: state.logs,
-    offlineId: state.offlineId,
-    late: state.late,
-    proposal: state.proposal,
-    committed: state.committed,
-    deleted: state.deleted,
-    appendedCount: state.appendedCount,
-    maxRecordEpoch: state.maxRecordEpoch,
-    faultyId: state.faultyId,
-  };
-  return Object.assign(copy, changes);
+  return { ...state, ...changes };
 }
 
 export function logOf(state: State, brokerId: number): ModelLog {

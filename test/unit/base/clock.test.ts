@@ -60,7 +60,7 @@ describe("SystemClock", () => {
     timer.cancel();
   });
 
-  test("gives Node no negative delay, for which Node 24 prints a warning", async () => {
+  test("gives Node no negative delay, for which it prints a warning", async () => {
     using spy = vi.spyOn(globalThis, "setTimeout");
     await delay(new SystemClock(), -0.01);
     expect(spy).toHaveBeenCalledWith(expect.any(Function), 0);

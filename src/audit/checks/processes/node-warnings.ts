@@ -1,4 +1,4 @@
-// Node prints process warnings that say nothing about the application, such as kafkajs's TimeoutNegativeWarning on Node 24.
+// Node prints process warnings that say nothing about the application, such as kafkajs's TimeoutNegativeWarning.
 
 /** The first line of a warning. An unhandled rejection has the same form, but is the application's own error. */
 const HEADER = /^\(node:\d+\) (?:\[[^\]\n]+\] )?(?!UnhandledPromiseRejection)\w*Warning: [^\n]*/;

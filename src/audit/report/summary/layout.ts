@@ -131,7 +131,7 @@ export function paragraph(prefix: string, text: string, style?: Line["style"]): 
 
 /**
  * Breaks a text between words. Its lines are aligned after the prefix, and none but the first starts at the margin.
- * `wrap-ansi` has no such hanging indent, needs Node 22, and normalizes Unicode, which would alter a quoted key.
+ * `wrap-ansi` has no such hanging indent, and normalizes Unicode, which would alter a quoted key.
  */
 export function wrap(
   prefix: string,

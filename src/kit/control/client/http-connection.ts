@@ -95,7 +95,7 @@ export class HttpConnection implements Connection {
       "content-type": "application/json",
       ...(this.#token === undefined ? {} : { authorization: `Bearer ${this.#token}` }),
     };
-    // From Node 22 on, an `import` of node:http also loads undici, which would delay each command of the CLI.
+    // An `import` of node:http also loads undici, which would delay each command of the CLI.
     const { request } = process.getBuiltinModule("node:http");
     return new Promise((resolve, reject) => {
       const fail = (cause: Error): void => {

@@ -13,8 +13,6 @@ export function inheritedNodeOptions(nodeOptions = ""): string {
 
 /**
  * Node's arguments for the supervisor and the nodes of a test cluster. V8's young generation starts small, so a process
- * would collect garbage about ten times while it loads its code, once in full. On Node 20 the flag costs more than it
- * saves, because it makes V8 reject the precompiled code of Node's own modules. From Node 24 on, it does not.
+ * would collect garbage about ten times while it loads its code, once in full.
  */
-export const QUICK_START_ARGUMENTS: readonly string[] =
-  Number.parseInt(process.versions.node, 10) >= 24 ? ["--min-semi-space-size=16"] : [];
+export const QUICK_START_ARGUMENTS: readonly string[] = ["--min-semi-space-size=16"];

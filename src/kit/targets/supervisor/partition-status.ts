@@ -5,7 +5,7 @@ import type { PartitionView } from "../../../server/process/parent.ts";
 import type { PartitionStatus } from "../../control/api/types.ts";
 import type { SupervisedNode } from "../nodes/node.ts";
 
-// From Node 22 on, an `import` of node:http also loads undici, which would delay the cluster's start.
+// An `import` of node:http also loads undici, which would delay the cluster's start.
 const { get } = process.getBuiltinModule("node:http");
 
 /** How long to wait for a node's offsets and metrics. */
