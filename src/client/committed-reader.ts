@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { APIS } from "../protocol/apis.ts";
 import { type Clock, SystemClock } from "../base/clock.ts";
-import { groupBy } from "../base/group-by.ts";
 import { errorName, KafkaError } from "../protocol/errors/kafka-error.ts";
 import { DEBUGGING_REPLICA_ID, type FetchResponse } from "../protocol/messages/01-fetch.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../protocol/messages/02-list-offsets.ts";
@@ -195,7 +194,7 @@ export class CommittedReader {
       if (partitions instanceof Pending) return partitions;
       const remaining = partitions.filter(({ partitionIndex }) => !done.has(partitionIndex));
       const results = await Promise.allSettled(
-        [...groupBy(remaining, ({ leaderId }) => leaderId)].map(async ([leaderId, led]) => {
+        [...Map.groupBy(remaining, ({ leaderId }) => leaderId)].map(async ([leaderId, led]) => {
           const leader = this.#client.brokers.find(({ nodeId }) => nodeId === leaderId);
           if (leader === undefined) throw new KafkaError("LEADER_NOT_AVAILABLE");
           for (const { partitionIndex } of led) {

@@ -1,4 +1,3 @@
-import { groupBy } from "../base/group-by.ts";
 import { APIS } from "../protocol/apis.ts";
 import { DEBUGGING_REPLICA_ID } from "../protocol/messages/01-fetch.ts";
 import { LATEST_TIMESTAMP } from "../protocol/messages/02-list-offsets.ts";
@@ -29,7 +28,7 @@ export async function readReplicaOffsets(
     replicaId: DEBUGGING_REPLICA_ID,
     isolationLevel: 0,
     topics: Array.from(
-      groupBy(ids, ({ topic }) => topic),
+      Map.groupBy(ids, ({ topic }) => topic),
       ([name, ofTopic]) => ({
         name,
         partitions: ofTopic.map(({ partition }) => ({

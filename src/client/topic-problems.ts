@@ -1,5 +1,4 @@
 // How errors describe a topic's partitions. The test kit and the observer of other clusters use the same words.
-import { groupBy } from "../base/group-by.ts";
 import { ClusterError } from "./errors.ts";
 
 /** A topic partition. */
@@ -62,7 +61,7 @@ export function partitionProblems(partitions: readonly PartitionMetadata[]): rea
   return [
     ...(offline.length === 0 ? [] : [`There is no leader for ${namesOf(offline)}.`]),
     ...Array.from(
-      groupBy(outOfSync, ({ id }) => id),
+      Map.groupBy(outOfSync, ({ id }) => id),
       ([id, affected]) => `Node ${id} is outside the ISR of ${namesOf(affected)}.`,
     ),
   ];

@@ -1,6 +1,5 @@
 // The schemas that the table of faults, plans and the control API share.
 import * as z from "zod";
-import { groupBy } from "../base/group-by.ts";
 import { input, oneOf, variants } from "../base/schema-builders.ts";
 import { unknownName } from "../base/unknown-name.ts";
 import type { ParameterName } from "../intercept/faults/action-definition.ts";
@@ -55,7 +54,7 @@ export function actionVariants<Value>(
   names: readonly ActionName[],
   shape: z.ZodRawShape = {},
 ): [Variant<Value>, ...Variant<Value>[]] {
-  const groups = groupBy(names, (each) => ACTIONS[each].parameters.join()).values();
+  const groups = Map.groupBy(names, (each) => ACTIONS[each].parameters.join()).values();
   const options = Array.from(groups, (group) => {
     const parameters = group.flatMap((each): readonly ParameterName[] => ACTIONS[each].parameters);
     const schemas = parameters.map(

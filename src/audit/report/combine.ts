@@ -1,6 +1,5 @@
 // One report of several trials: the parts of a run, the runs of an exploration, or the shards of either.
 import { must } from "../../base/assert.ts";
-import { groupBy } from "../../base/group-by.ts";
 import type { FaultCoverage } from "../checks/applications/coverage.ts";
 import { type DependencyScope, withMissed } from "../checks/applications/dependency-use.ts";
 import { distinctUses } from "../checks/evidence/clients.ts";
@@ -26,7 +25,7 @@ export function combine(reports: readonly AuditReport[]): AuditReport {
   // A trial that ends early knows less about its scope and its target.
   const { scope, target, profile } = reports.find(({ ok }) => ok) ?? first;
   const timelines = reports.map(({ timeline }) => timeline);
-  const doubts = groupBy(
+  const doubts = Map.groupBy(
     reports.flatMap((each) => each.doubts),
     ({ reason }) => reason,
   );
@@ -106,7 +105,7 @@ function combineDependencies(all: readonly DependencyScope[]): DependencyScope |
 
 /** The trials run the same application, so most of their warnings are the same. */
 function combineWarnings(reports: readonly AuditReport[]): Warning[] {
-  const groups = groupBy(
+  const groups = Map.groupBy(
     reports.flatMap(({ warnings }) => warnings),
     ({ code, message, topics, count }) => (count === undefined ? [message, topics].join() : code),
   );
@@ -135,7 +134,7 @@ function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
   const sumOf = (
     name: "sent" | "acknowledged" | "stored" | "delivered" | "accepted" | "arrived",
   ): number => (a[name] ?? 0) + (b[name] ?? 0);
-  const alternatives = groupBy(
+  const alternatives = Map.groupBy(
     [a, b].flatMap((each) => each.alternatives ?? []),
     ({ sink }) => sink,
   );

@@ -1,6 +1,5 @@
 // The tables that the cluster commands print.
 import { firstFew } from "../../base/first-few.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { kebabCase } from "../../kit/control/api/names.ts";
 import type {
   ClusterStatus,
@@ -19,7 +18,7 @@ const MAX_ROWS_PER_TOPIC = 12;
 export function statusText(status: ClusterStatus): string {
   // The metadata lists a node that is down until the active controller, if there is one, has fenced it.
   const downIds = status.nodes.filter(({ state }) => state !== "running").map(({ id }) => id);
-  const topics = [...groupBy(status.partitions, ({ topic }) => topic)];
+  const topics = [...Map.groupBy(status.partitions, ({ topic }) => topic)];
   const small = topics.filter(([, partitions]) => partitions.length <= MAX_ROWS_PER_TOPIC);
   const large = topics.filter(([, partitions]) => partitions.length > MAX_ROWS_PER_TOPIC);
   return sections(

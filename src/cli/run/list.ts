@@ -1,5 +1,4 @@
 // `holdfast run --list`: the steps that a run would play. It starts neither a cluster nor the application.
-import { groupBy } from "../../base/group-by.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { configOf, requestedStepsOf, type RunConfig } from "../../run/engine/config/config.ts";
 import { withLastFailed } from "../../run/engine/saved/last-failed.ts";
@@ -43,7 +42,7 @@ export function listSteps(options: RunOptions): Result {
     throw new ClusterError("INVALID_ARGUMENT", describeLimit(config.target, limit));
   const steps = stepsOf(config);
   const tables = Array.from(
-    groupBy(steps, ({ stage }) => stage),
+    Map.groupBy(steps, ({ stage }) => stage),
     ([stage, own]) =>
       `${stage === null ? "Steps, in this order:" : HEADINGS[stage]}\n${tableOf(own)}`,
   );

@@ -1,5 +1,4 @@
 // The states of an application. A new one is one entry in `STATES`, and combines with every fault that it does not rule out.
-import { ignore } from "../../base/ignore.ts";
 import type { FeedControl } from "../model/application.ts";
 import {
   learnCommitInterval,
@@ -168,8 +167,7 @@ async function playStarting(run: StepRun, fault: BoundFault, first: Moment): Pro
   const call = first.request === undefined ? await run.holdOutput() : null;
   await call?.end("release");
   await run.allowTraffic();
-  let onDown: (instance: string | null) => void = ignore;
-  const down = new Promise<string | null>((resolve) => (onDown = resolve));
+  const { promise: down, resolve: onDown } = Promise.withResolvers<string | null>();
   const whileDown = async (instance: string): Promise<void> => {
     // From now on the brokers hold these requests, so the first one cannot slip through.
     await run.next(fault.hasTrigger ? fault.apis : FIRST_WORK, 0);

@@ -1,4 +1,3 @@
-import { groupBy } from "../../base/group-by.ts";
 import { must } from "../../base/assert.ts";
 import { type Clock, delay } from "../../base/clock.ts";
 import { type Logger, MAX_LOGGED_PARTITIONS } from "../../base/logger.ts";
@@ -273,7 +272,9 @@ export class BestLogElections {
       awaited: wait.brokerIds.toSorted((a, b) => a - b),
       hasAvailableReplica: this.bestAvailable(image, wait) !== null,
     }));
-    const groups = groupBy(described, (each) => [each.hasAvailableReplica, ...each.awaited].join());
+    const groups = Map.groupBy(described, (each) =>
+      [each.hasAvailableReplica, ...each.awaited].join(),
+    );
     this.#warnedMs = new Map(
       [...this.#warnedMs].filter(([key, ms]) => groups.has(key) && nowMs - ms < WARN_INTERVAL_MS),
     );

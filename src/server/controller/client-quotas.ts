@@ -1,4 +1,3 @@
-import { groupBy } from "../../base/group-by.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { AlterClientQuotasRequest } from "../../protocol/messages/49-alter-client-quotas.ts";
@@ -24,7 +23,7 @@ export const ALTER_CLIENT_QUOTAS = command(APIS.alterClientQuotas, {
   decide:
     ({ entries, validateOnly }) =>
     (image) => {
-      const byEntity = groupBy(entries, ({ entity }) => quotaEntityKey(entity));
+      const byEntity = Map.groupBy(entries, ({ entity }) => quotaEntityKey(entity));
       const records: Buffer[] = [];
       const results = entries.map((alteration) => {
         const { entity } = alteration;

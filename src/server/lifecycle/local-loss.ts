@@ -1,4 +1,3 @@
-import { groupBy } from "../../base/group-by.ts";
 import { type Logger, MAX_LOGGED_PARTITIONS } from "../../base/logger.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -53,7 +52,7 @@ export class LossReporter {
         .map(({ partitionIndex }) => ({ topic, topicId, partitionIndex })),
     );
     const stored = new Set(logs.partitionsOnDisk().map(keyOf));
-    const byConsequence = groupBy(lost, (id) => {
+    const byConsequence = Map.groupBy(lost, (id) => {
       if (replicaRoleOf(image, nodeId, id) !== "sole")
         return "Each replica leaves the ISR until it has fetched the records from another replica";
       return stored.has(keyOf(id))

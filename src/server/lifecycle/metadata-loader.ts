@@ -210,7 +210,7 @@ export class MetadataLoader {
     if (!this.#isStarted) {
       // Count explicit deletions only. A snapshot restored from a backup may lack topics that were
       // never deleted.
-      this.#removedTopicIds = new Set([...this.#removedTopicIds, ...built.removedTopicIds]);
+      this.#removedTopicIds = this.#removedTopicIds.union(built.removedTopicIds);
     }
     return delta;
   }

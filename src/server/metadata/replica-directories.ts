@@ -1,4 +1,3 @@
-import { groupBy } from "../../base/group-by.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { AssignReplicasToDirsRequest } from "../../protocol/messages/73-assign-replicas-to-dirs.ts";
 import {
@@ -45,9 +44,9 @@ export interface ReplicaDirectory {
 export function groupByDirectory(
   replicas: readonly ReplicaDirectory[],
 ): AssignReplicasToDirsRequest["directories"] {
-  return [...groupBy(replicas, ({ directoryId }) => directoryId)].map(([id, inDirectory]) => ({
+  return [...Map.groupBy(replicas, ({ directoryId }) => directoryId)].map(([id, inDirectory]) => ({
     id,
-    topics: [...groupBy(inDirectory, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
+    topics: [...Map.groupBy(inDirectory, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
       topicId,
       partitions: ofTopic.map(({ partitionIndex }) => ({ partitionIndex })),
     })),

@@ -48,13 +48,13 @@ class EmbeddedHost {
   readonly #logger: Logger;
   /** The cleanup actions, in the order in which their resources were acquired. */
   readonly #closers: (() => Promise<void>)[] = [];
-  #resolveClosed: (failure: Error | null) => void = ignore;
+  readonly #closure = Promise.withResolvers<Error | null>();
   #failure: Error | null = null;
   #closing: Promise<void> | null = null;
 
   constructor(logger: Logger) {
     this.#logger = logger;
-    this.closed = new Promise((resolve) => (this.#resolveClosed = resolve));
+    this.closed = this.#closure.promise;
   }
 
   async start(own: NonNullable<BrokerOptions["config"]>): Promise<Broker> {
@@ -93,7 +93,7 @@ class EmbeddedHost {
       // Safe: all closers reject with an Error.
       await close().catch((error: unknown) => (this.#failure ??= error as Error));
     }
-    this.#resolveClosed(this.#failure);
+    this.#closure.resolve(this.#failure);
     if (this.#failure !== null) throw this.#failure;
   }
 

@@ -1,5 +1,4 @@
 import { must } from "../../base/assert.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { Edges, type Graph } from "./graph.ts";
 import {
   isCommittedRead,
@@ -102,7 +101,7 @@ export class Dependencies {
   }
 
   #addOrders(): void {
-    const byProcess = groupBy(this.#live, ({ operation }) => operation.process);
+    const byProcess = Map.groupBy(this.#live, ({ operation }) => operation.process);
     for (const own of byProcess.values()) this.#addOrder(own, PROCESS);
     this.#addOrder(this.#live, REALTIME);
   }

@@ -1,6 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Disk } from "../../base/disk.ts";
-import { groupBy } from "../../base/group-by.ts";
 import type { Limiter } from "../../base/limiter.ts";
 import type { Logger } from "../../base/logger.ts";
 import { readSmallFile } from "../format/atomic-file.ts";
@@ -76,7 +75,7 @@ async function readJournal(
 /** Groups the entries by segment. A path stands for one segment, because its reuse evicts them. */
 function segmentsOf(directory: string, entries: readonly JournalEntry[]): JournaledSegment[] {
   const sorted = entries.toSorted((a, b) => a.position - b.position);
-  return [...groupBy(sorted, ({ path }) => path)].map(([path, group]) => ({
+  return [...Map.groupBy(sorted, ({ path }) => path)].map(([path, group]) => ({
     path: `${directory}/${path}`,
     topicId: group[0].topicId,
     firstBatchCrc: group[0].firstBatchCrc,

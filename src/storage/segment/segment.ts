@@ -463,10 +463,7 @@ export class Segment implements Unloadable {
    */
   async freeze(): Promise<void> {
     assert(this.#gate === null, "the segment must not be frozen already");
-    let open = (): void => undefined;
-    const opened = new Promise<void>((resolve) => {
-      open = resolve;
-    });
+    const { promise: opened, resolve: open }: PromiseWithResolvers<void> = Promise.withResolvers();
     this.#gate = { opened, open };
     await this.#waitUntilUnused();
     await this.#storing?.catch(() => undefined);

@@ -1,6 +1,5 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { groupBy } from "../../../src/base/group-by.ts";
 import { randomBelow, randomUuid, SeededRandom } from "../../../src/base/random.ts";
 import {
   AUTHORIZER_KEYS,
@@ -59,7 +58,7 @@ test("100,000 random pairs of ACL set and request are decided as StandardAuthori
   const results = cases.map((each, index) => ({ kafka: lines[index], ...each }));
   expect(results.filter(({ kafka, holdfast }) => kafka !== holdfast).slice(0, 5)).toEqual([]);
 
-  const byDecisions = groupBy(cases, ({ holdfast }) => holdfast.replace(/ \d+$/, ""));
+  const byDecisions = Map.groupBy(cases, ({ holdfast }) => holdfast.replace(/ \d+$/, ""));
   console.log(
     Array.from(byDecisions, ([decisions, { length }]) => `${decisions}: ${length}`).join(", "),
   );

@@ -1,7 +1,6 @@
 // The recorded results of the corpus, and the order in which it is played.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { groupBy } from "../../../src/base/group-by.ts";
 import { partOf } from "../../support/parts.ts";
 import { FIELD_FOLDER, type Variant, variantsOf } from "./cases.ts";
 import type { Result } from "./grade.ts";
@@ -57,7 +56,7 @@ export function queueOf(variants: readonly Variant[], shard: string, recorded: R
 
 /** Returns the variants without a result, the quickest first, as far as the results of similar variants tell. */
 export function unplayedOf(variants: readonly Variant[], recorded: Results): Variant[] {
-  const playedByKind = groupBy(
+  const playedByKind = Map.groupBy(
     variantsOf("all").filter(({ name }) => name in recorded),
     kindOf,
   );

@@ -1,7 +1,6 @@
 // What really happened in a run, from the application's own inputs, outputs and committed offsets. Of the run, it knows
 // only when its phases and its last wait began, and when faults were in force.
 import * as z from "zod";
-import { groupBy } from "../../../src/base/group-by.ts";
 
 /** An application has stalled if it has made no progress for this long when the run stops it. */
 const STALL_MS = 25_000;
@@ -138,7 +137,7 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const aborted = firstOfEach(all.flat().filter(({ id }) => !committed.has(id))).size;
 
   const delivered = [...accepted.values()].filter(({ id }) => arrived.has(id));
-  const byPartition = groupBy(delivered, ({ partition }) => partition);
+  const byPartition = Map.groupBy(delivered, ({ partition }) => partition);
   // The ids of a feed grow, and a query returns its rows in any order.
   const hasArrival = ({ partition, id }: StoredId, side: "before" | "after"): boolean =>
     byPartition.get(partition)?.some((each) => each.id < id === (side === "before")) === true;
@@ -155,7 +154,7 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
     return isLate && !hasArrival(input, "after") ? "unchecked" : "missing";
   };
   const absent = [...accepted.values()].filter(({ id }) => !arrived.has(id));
-  const absences = groupBy(absent, absenceOf);
+  const absences = Map.groupBy(absent, absenceOf);
   const count = (absence: Absence): number => absences.get(absence)?.length ?? 0;
 
   const due = [...accepted.values()].filter(({ timeMs }) => timeMs < lastWaitMs);
@@ -321,7 +320,7 @@ function pausesOf(accepted: StoredIds, arrived: StoredIds): Pause[] {
     .filter(({ id }) => arrived.has(id))
     .map(({ id, partition, timeMs }) => ({ partition, timeMs, arrivalMs: arrived.get(id)!.timeMs }))
     .toSorted((a, b) => a.arrivalMs - b.arrivalMs);
-  return [...groupBy(inOrder, ({ partition }) => partition).values()].flatMap((inputs) =>
+  return [...Map.groupBy(inOrder, ({ partition }) => partition).values()].flatMap((inputs) =>
     inputs.map(({ timeMs, arrivalMs }, index): Pause => [
       Math.max(timeMs, inputs[index - 1]?.arrivalMs ?? timeMs),
       arrivalMs,

@@ -4,7 +4,6 @@
 // each result. The replica must be unchanged, or report the corruption before it serves anything wrong.
 // `--only 'plain/crash .*\.log'` selects directories and files.
 import { parseArgs } from "node:util";
-import { groupBy } from "../../../src/base/group-by.ts";
 import { enumerate, type Result } from "./enumerate.ts";
 import { EXCLUSIONS } from "./exclusions.ts";
 import { OUTCOMES } from "./replica-check.ts";
@@ -22,14 +21,14 @@ for await (const result of enumerate({ only: new RegExp(values.only), part, part
 
 const columns = [...OUTCOMES, "excluded", "violation"];
 printRow("directory", columns);
-for (const [directory, group] of groupBy(results, (result) => result.directory)) {
-  const byOutcome = groupBy(group, ({ outcome }): string => outcome);
+for (const [directory, group] of Map.groupBy(results, (result) => result.directory)) {
+  const byOutcome = Map.groupBy(group, ({ outcome }): string => outcome);
   const counts = columns.map((column) => byOutcome.get(column)?.length ?? 0);
   printRow(directory, counts);
 }
 
 const violations = results.filter(({ outcome }) => outcome === "violation");
-for (const group of groupBy(violations, symptomOf).values())
+for (const group of Map.groupBy(violations, symptomOf).values())
   console.error(`VIOLATION ${group[0].detail} (${group.length} of this kind)`);
 if (violations.length > 0 || results.length === 0) process.exitCode = 1;
 

@@ -31,8 +31,7 @@ export async function readViolations(log: Log, batches: readonly KnownBatch[]): 
   for (const endOffset of new Set(bounds)) {
     if (endOffset === undefined) continue;
     const expected = batches.filter((batch) => batch.endOffset <= endOffset).length;
-    const found: Buffer[] = [];
-    for await (const bytes of batchesBelow(log, endOffset)) found.push(bytes);
+    const found = await Array.fromAsync(batchesBelow(log, endOffset));
     if (found.length !== expected) {
       violations.push(
         `read-only-committed: expected ${expected} batches below ${endOffset}, but read ${found.length}`,

@@ -47,8 +47,7 @@ interface Snapshot {
 export async function heldMemory(): Promise<HeldMemory> {
   // Wait two event loop iterations; closed sockets are released in the second.
   for (let tick = 0; tick < 2; tick += 1) await new Promise((resolve) => setImmediate(resolve));
-  const chunks: Buffer[] = [];
-  for await (const chunk of getHeapSnapshot()) chunks.push(Buffer.from(chunk as Uint8Array));
+  const chunks = await Array.fromAsync<Buffer>(getHeapSnapshot());
   const { snapshot, nodes, strings } = JSON.parse(Buffer.concat(chunks).toString()) as Snapshot;
   const { node_fields: fields, node_types: kinds } = snapshot.meta;
   const [kindAt, nameAt, sizeAt] = ["type", "name", "self_size"].map((name) =>

@@ -20,8 +20,7 @@ export class HeldDisk extends MemoryDisk {
   isFailing = false;
 
   hold(operation: HeldOperation): void {
-    let release = (): void => undefined;
-    const promise = new Promise<void>((resolve) => (release = resolve));
+    const { promise, resolve: release }: PromiseWithResolvers<void> = Promise.withResolvers();
     this.#held.set(operation, { promise, release });
   }
 

@@ -1,7 +1,6 @@
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Attempt } from "../evidence/histories.ts";
 import { isReadable, type IdHistory, idHistoriesOf } from "../evidence/id-histories.ts";
@@ -133,7 +132,7 @@ function addAbsentIds(
     const stall = stallOf(hops, run, located, history);
     if (stall === undefined) missing.push(located);
     else {
-      const tally = getOrCreate(stallTallies, stall, () =>
+      const tally = stallTallies.getOrInsertComputed(stall, () =>
         tallyOfStall(evidence, run, stall, findings),
       );
       tally.addId(deliveries.ids[input], null, located.timeMs);

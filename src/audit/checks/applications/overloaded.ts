@@ -1,6 +1,5 @@
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { type MessageKind, messagesIn } from "../processes/messages.ts";
 import { TIMES } from "../common/times.ts";
 import type { RunEvidence } from "../findings/check.ts";
@@ -86,7 +85,7 @@ class Interruptions {
   /** A shutdown ends a membership too, so an eviction counts only when the same process has joined again. */
   #readRequest({ process, request }: RequestEvent): void {
     const { api, errors, sender, timestampMs } = request;
-    const member = getOrCreate(this.#members, process, () => ({
+    const member = this.#members.getOrInsertComputed(process, () => ({
       joinedMs: Infinity,
       pollIntervalMs: Infinity,
       evictedMs: null,

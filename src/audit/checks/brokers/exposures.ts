@@ -6,7 +6,6 @@ import type { CodedWarning, Exposure } from "../results/warning.ts";
 import { clientFix, generalFix } from "../findings/fix.ts";
 import { skippablePartitionsOf } from "./skipped-partition.ts";
 import type { Fix } from "../results/cause.ts";
-import { groupBy } from "../../../base/group-by.ts";
 
 /** A producer, and the configuration of its topic while it produced. */
 export interface Usage extends ProducerActivity {
@@ -44,7 +43,7 @@ export function findExposures(evidence: Evidence, areSinksUnique: boolean): Code
       return fix === false ? [] : { fix, ...usage };
     });
     // Producers with different libraries need different fixes.
-    return [...groupBy(affected, ({ fix }) => JSON.stringify(fix)).values()].map((group) => {
+    return [...Map.groupBy(affected, ({ fix }) => JSON.stringify(fix)).values()].map((group) => {
       const acks = [0, 1].filter((level) => group.some((usage) => usage.acks.has(level)));
       return { code, acks, fix: group[0].fix, ...namesOf(group) };
     });

@@ -1,4 +1,3 @@
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { faultBehindFailure, wasNeverStored } from "../findings/failure-cause.ts";
 import type { SuspectPass } from "../findings/check.ts";
@@ -17,7 +16,7 @@ export function findLost(evidence: Evidence, { histories }: SuspectPass, finding
     const log = evidence.logs.of(send);
     if (log === undefined || !isPromised(evidence, send)) return;
     const offset = send.outcome === "acknowledged" ? send.baseOffset + index : null;
-    const tally = getOrCreate(tallies, send, () =>
+    const tally = tallies.getOrInsertComputed(send, () =>
       findings.tally({
         kind: "lost",
         severity: "error",

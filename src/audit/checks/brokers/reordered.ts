@@ -1,5 +1,4 @@
 import type { CodedDoubt } from "../findings/doubt.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { faultBehindFailure } from "../findings/failure-cause.ts";
 import type { SuspectPass } from "../findings/check.ts";
@@ -46,9 +45,9 @@ export function findReordered(
   for (const record of records) {
     const { log, first, stored } = record;
     for (const connectionId of new Set([first.connectionId, stored.connectionId])) {
-      getOrCreate(pipelines, `${connectionId}/${log.topicId}/${log.partition}`, () => []).push(
-        record,
-      );
+      pipelines
+        .getOrInsertComputed(`${connectionId}/${log.topicId}/${log.partition}`, () => [])
+        .push(record);
     }
   }
   for (const { log, offset, first } of new Set(

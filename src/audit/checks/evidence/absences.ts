@@ -4,7 +4,6 @@ import type { Deliveries } from "../inputs/deliveries.ts";
 import type { SinkOutputs } from "../inputs/outputs.ts";
 import type { InputStatus } from "../inputs/status.ts";
 import type { OffsetRange } from "../results/types.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { commitPast, firstPositionOf, type GroupProgress } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Copy } from "./histories.ts";
@@ -105,7 +104,7 @@ class ArrivedOffsets {
 
   /** Returns the range for one sink and partition. The first call for a sink costs a pass over the ledger. */
   in(sink: SinkOutputs, log: LogIndex): OffsetRange {
-    return getOrCreate(this.#ranges, sink, () => this.#read(sink)).get(log) ?? NO_OFFSETS;
+    return this.#ranges.getOrInsertComputed(sink, () => this.#read(sink)).get(log) ?? NO_OFFSETS;
   }
 
   #read(sink: SinkOutputs): Map<LogIndex, OffsetRange> {
@@ -152,7 +151,7 @@ class Positions {
 
   /** Returns the offsets at which the consumers of a partition may have started to read. */
   startsOf(log: LogIndex): number[] {
-    return getOrCreate(this.#starts, log, () => [
+    return this.#starts.getOrInsertComputed(log, () => [
       this.#evidence.consumers.firstOffsetOf(log),
       ...this.#progressOn(log).flatMap((progress) => startsOf(progress)),
     ]);
@@ -160,11 +159,11 @@ class Positions {
 
   #progressOn(log: LogIndex): GroupProgress[] {
     const { consumers, transactions } = this.#evidence;
-    return getOrCreate(this.#progress, log, () => consumers.progressOn(log, transactions));
+    return this.#progress.getOrInsertComputed(log, () => consumers.progressOn(log, transactions));
   }
 
   #groupsOf({ topicId }: LogIndex): Set<string> {
-    return getOrCreate(this.#groups, topicId, () => {
+    return this.#groups.getOrInsertComputed(topicId, () => {
       const logs = this.#evidence.logs.all.filter((log) => log.topicId === topicId);
       return new Set(logs.flatMap((log) => this.#progressOn(log).map(({ group }) => group)));
     });

@@ -3,7 +3,6 @@ import { COMBINATIONS, partsOf } from "../../../faults/combinations/table.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import { type Call, endOf, hasFailed } from "../processes/calls.ts";
 import { UNKNOWN_PROCESS } from "../processes/process-traffic.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { Frameworks } from "./frameworks.ts";
 
 /** The end of a process, for any reason. */
@@ -91,7 +90,7 @@ export class Activity {
     else if (event.kind === "process-exit")
       this.exits.push({ ...event, aimedMs: this.#stepBeginMs ?? timeMs });
     else if (event.kind === "sink-read")
-      for (const input of event.arrived) getOrCreate(this.arrivalsMs, input, () => timeMs);
+      for (const input of event.arrived) this.arrivalsMs.getOrInsert(input, timeMs);
   }
 
   #endStep(name: string, endMs: number): void {
@@ -108,8 +107,7 @@ export class Activity {
     if (errors !== null) return;
     for (const { topic, partitions } of topics) {
       for (const partition of partitions) {
-        const users = getOrCreate(
-          this.#users,
+        const users = this.#users.getOrInsertComputed(
           keyOf(api, { clientId, topic, partition }),
           () => [],
         );
@@ -119,7 +117,7 @@ export class Activity {
   }
 
   #readCall(call: Call): void {
-    for (const input of call.inputs) getOrCreate(this.#calls, input, () => []).push(call);
+    for (const input of call.inputs) this.#calls.getOrInsertComputed(input, () => []).push(call);
     // A failed call with neither a status nor a fault was only interrupted by its process's exit. The dependency did not
     // fail.
     if (hasFailed(call) && (call.status ?? call.fault) !== null) this.failures.push(call);

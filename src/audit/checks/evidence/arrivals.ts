@@ -8,7 +8,6 @@ import { type InputStatus, statusOf } from "../inputs/status.ts";
 import { TIMES } from "../common/times.ts";
 import type { AuditRequest } from "../results/types.ts";
 import { type Absence, explainAbsences } from "./absences.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { locationsOf } from "./id-location.ts";
@@ -156,9 +155,9 @@ export class Arrivals implements IdSearch {
 
   /** Returns the inputs whose ids are in the key, value or headers of a record. */
   idsIn(topic: string, records: IdentifiedBatch, index: number): readonly number[] {
-    return getOrCreate(this.#finders, topic, () =>
-      finderOf(this.deliveries, this.matcher, topic),
-    ).find(records.fieldsAt(index));
+    return this.#finders
+      .getOrInsertComputed(topic, () => finderOf(this.deliveries, this.matcher, topic))
+      .find(records.fieldsAt(index));
   }
 
   /**
@@ -347,7 +346,7 @@ function sinkArrivalsOf(
   for (const [position, input] of inputs.entries()) {
     const count = counter.add(input, digests[position] ?? 0);
     if (count === 0 || count > (shape ?? Infinity))
-      getOrCreate(repeats, input, () => []).push(position);
+      repeats.getOrInsertComputed(input, () => []).push(position);
   }
   return { name, topic, requiredCount, inputs, partitions, offsets, repeats };
 }

@@ -1,7 +1,6 @@
 import type { ApiVersionsEvent } from "../../../timeline/events.ts";
 import type { Library } from "../results/cause.ts";
 import type { ClientUse } from "../results/types.ts";
-import { getOrCreate } from "../common/collections.ts";
 
 type Patterns = readonly (readonly [RegExp, Library])[];
 
@@ -46,7 +45,7 @@ export class Clients {
 
   read(event: ApiVersionsEvent): void {
     if (event.softwareVersion !== "") this.#versions.set(event.clientId, event.softwareVersion);
-    const libraries = getOrCreate(this.#libraries, event.clientId, () => new Set<Library>());
+    const libraries = this.#libraries.getOrInsertComputed(event.clientId, () => new Set<Library>());
     const library = identify(event);
     if (library !== undefined) libraries.add(library);
     if (event.apiVersion === 0 && (library === undefined || library === "kafka-go"))

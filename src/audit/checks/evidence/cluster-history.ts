@@ -8,7 +8,6 @@ import type {
 } from "../../../timeline/source.ts";
 import { traitsOf } from "../../../timeline/target-traits.ts";
 import { TIMES } from "../common/times.ts";
-import { getOrCreate } from "../common/collections.ts";
 
 /** A partition, by topic id, so that a deleted topic differs from a new one with the same name. */
 export interface PartitionId {
@@ -79,7 +78,7 @@ export class ClusterHistory {
     this.faults = source.faults;
     this.isSampled = traitsOf(source.target).isProxied;
     for (const state of [...source.partitionStates, ...source.offsetsTopic.partitionStates]) {
-      const partitions = getOrCreate(this.#states, state.topicId, () => []);
+      const partitions = this.#states.getOrInsertComputed(state.topicId, () => []);
       (partitions[state.partition] ??= []).push(state);
     }
   }

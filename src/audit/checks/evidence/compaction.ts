@@ -1,6 +1,5 @@
 import type { AuditSource } from "../../../timeline/source.ts";
 import type { ClusterHistory } from "./cluster-history.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import type { Overwrites } from "./overwrites.ts";
@@ -84,8 +83,8 @@ export class Compaction {
     readSends(source, (send, records) => {
       const log = logs.of(send);
       if (log?.isCompacted !== true || !this.#mayHaveTakenEffect(send)) return;
-      const stored = getOrCreate(lastOffsets, log, () => log.readLastOffsetsByKey());
-      const writes = getOrCreate(lastWrites, log, () => new Map<number, Send>());
+      const stored = lastOffsets.getOrInsertComputed(log, () => log.readLastOffsetsByKey());
+      const writes = lastWrites.getOrInsertComputed(log, () => new Map<number, Send>());
       for (const [index, identity] of records.identities.entries()) {
         const keyHash = records.keyHashAt(index);
         const offset = stored.get(keyHash);
@@ -116,8 +115,11 @@ export class Compaction {
       // reused too.
       const isUndone = last.stored.has(keyHash) && this.#facts.overwrites.isReused(log, offset);
       if (value === null && !isUndone) continue;
-      const byIdentity = getOrCreate(this.#lostOffsets, log, () => new Map<number, Set<number>>());
-      getOrCreate(byIdentity, identity, () => new Set<number>()).add(offset);
+      const byIdentity = this.#lostOffsets.getOrInsertComputed(
+        log,
+        () => new Map<number, Set<number>>(),
+      );
+      byIdentity.getOrInsertComputed(identity, () => new Set<number>()).add(offset);
     }
   }
 

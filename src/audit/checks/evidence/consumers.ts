@@ -11,7 +11,6 @@ import type {
 } from "../../../timeline/events.ts";
 import type { OffsetRange } from "../results/types.ts";
 import type { Clients } from "./clients.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { Transactions } from "./transactions.ts";
@@ -131,7 +130,7 @@ export class Consumers {
       const log = this.#logs.of(lookup);
       if (lookup.target === "earliest") log?.noteDeletion(lookup.offset);
       if (log === undefined || lookup.target !== "latest") continue;
-      getOrCreate(this.#reader(log, clientId).latestLookups, lookup.offset, () => timeMs);
+      this.#reader(log, clientId).latestLookups.getOrInsert(lookup.offset, timeMs);
     }
   }
 
@@ -141,7 +140,7 @@ export class Consumers {
       const log = this.#logs.of(partition);
       if (log === undefined) continue;
       this.#group(log, group).assignees.add(clientId);
-      getOrCreate(this.#joinsMs, `${log.topicId}/${group}`, () => timeMs);
+      this.#joinsMs.getOrInsert(`${log.topicId}/${group}`, timeMs);
     }
   }
 
@@ -329,7 +328,7 @@ export class Consumers {
     );
     if (group === undefined || other !== undefined) return;
     if (fetched.fetchOffset <= group.lastDeliveredOffset)
-      getOrCreate(this.#redeliveriesMs, log.topic, () => []).push(timeMs);
+      this.#redeliveriesMs.getOrInsertComputed(log.topic, () => []).push(timeMs);
     const lastOffset = fetched.batches.at(-1)?.lastOffset ?? -1;
     group.lastDeliveredOffset = Math.max(group.lastDeliveredOffset, lastOffset);
   }
@@ -370,8 +369,8 @@ export class Consumers {
   }
 
   #reader(log: LogIndex, clientId: string): Reader {
-    const readers = getOrCreate(this.#readers, log, () => new Map<string, Reader>());
-    return getOrCreate(readers, clientId, () => ({
+    const readers = this.#readers.getOrInsertComputed(log, () => new Map<string, Reader>());
+    return readers.getOrInsertComputed(clientId, () => ({
       clientId,
       fetched: new OffsetSet(),
       firstOffset: Infinity,
@@ -385,8 +384,8 @@ export class Consumers {
   }
 
   #group(log: LogIndex, group: string): GroupPartition {
-    const groups = getOrCreate(this.#groups, log, () => new Map<string, GroupPartition>());
-    return getOrCreate(groups, group, () => ({
+    const groups = this.#groups.getOrInsertComputed(log, () => new Map<string, GroupPartition>());
+    return groups.getOrInsertComputed(group, () => ({
       assignees: new Set(),
       committers: new Set(),
       commits: [],
@@ -468,7 +467,7 @@ function noteVanished(
   { leaderEpoch, isTransactional, lastOffset }: DeliveredBatch,
   first: number,
 ): void {
-  const deliveries = getOrCreate(vanished, `${leaderEpoch}/${isTransactional}`, () => ({
+  const deliveries = vanished.getOrInsertComputed(`${leaderEpoch}/${isTransactional}`, () => ({
     offsets: new OffsetSet(),
     startMs: timeMs,
     endMs: timeMs,

@@ -8,7 +8,6 @@ import type { AuditSource } from "../../../timeline/source.ts";
 import { Activity } from "./activity.ts";
 import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { Compaction } from "./compaction.ts";
 import { Consumers } from "./consumers.ts";
 import { Fetches } from "./fetches.ts";
@@ -198,7 +197,10 @@ export class Evidence {
   #readProxiedSend(log: LogIndex, send: Send, identities: readonly number[]): void {
     const { baseOffset, arrivalMs } = send;
     if (log.identityAt(baseOffset) !== identities[0]) return;
-    const writesMs = getOrCreate(this.#firstWritesMs, log, () => new Map<number | null, number>());
+    const writesMs = this.#firstWritesMs.getOrInsertComputed(
+      log,
+      () => new Map<number | null, number>(),
+    );
     const epoch = log.epochAt(baseOffset);
     writesMs.set(epoch, Math.min(writesMs.get(epoch) ?? Infinity, arrivalMs));
   }
@@ -213,7 +215,7 @@ export class Evidence {
   }
 
   #readFedSend(log: LogIndex, { baseOffset }: Send, identities: readonly number[]): void {
-    const offsets = getOrCreate(this.#fedOffsets, log, () => new OffsetSet());
+    const offsets = this.#fedOffsets.getOrInsertComputed(log, () => new OffsetSet());
     for (const [index, identity] of identities.entries()) {
       if (log.identityAt(baseOffset + index) === identity) offsets.add(baseOffset + index);
     }
@@ -221,7 +223,7 @@ export class Evidence {
 
   #readTransactionalSend(log: LogIndex, send: Send): void {
     if (send.transactionalId === null) return;
-    const sends = getOrCreate(this.transactionalSends, log, () => new Map<number, Send>());
+    const sends = this.transactionalSends.getOrInsertComputed(log, () => new Map<number, Send>());
     const known = sends.get(send.producerId);
     const isKnownOpen = known !== undefined && log.slotAt(known.baseOffset) === "open";
     if (!isKnownOpen) sends.set(send.producerId, send);

@@ -1,6 +1,5 @@
 import type { FetchEvent, LedgerEvent } from "../../../timeline/events.ts";
 import type { OffsetRange } from "../results/types.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { hasVanished } from "./consumers.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 
@@ -23,7 +22,7 @@ export class Fetches {
       if (event.kind === "fetch") this.#readFetch(event, logs);
       if (event.kind !== "assignment") continue;
       for (const partition of event.partitions)
-        getOrCreate(this.#assignmentsMs, logs.of(partition), () => []).push(event.timeMs);
+        this.#assignmentsMs.getOrInsertComputed(logs.of(partition), () => []).push(event.timeMs);
     }
   }
 
@@ -47,7 +46,7 @@ export class Fetches {
       const last =
         fetched.batches.findLast((each) => !(log && hasVanished(log, each)))?.lastOffset ?? -1;
       const fetch = { first, last, timeMs, clientId };
-      const buckets = getOrCreate(this.#buckets, log, () => []);
+      const buckets = this.#buckets.getOrInsertComputed(log, () => []);
       for (let index = bucketOf(first); index <= bucketOf(last); index += 1)
         (buckets[index] ??= []).push(fetch);
     }

@@ -1,6 +1,5 @@
 import type { RunEvent } from "../../../timeline/run-events.ts";
 import type { Framework, Library } from "../results/cause.ts";
-import { getOrCreate } from "../common/collections.ts";
 
 interface Signs {
   /** The libraries on which it can be built. */
@@ -45,12 +44,12 @@ export class Frameworks {
 
   read(event: RunEvent): void {
     if (event.kind === "request")
-      getOrCreate(this.#processesByClientId, event.request.clientId, () => new Set<string>()).add(
-        event.process,
-      );
+      this.#processesByClientId
+        .getOrInsertComputed(event.request.clientId, () => new Set<string>())
+        .add(event.process);
     if (event.kind !== "output") return;
     for (const framework of namedIn(event.text))
-      getOrCreate(this.#byProcess, event.process, () => new Set<Framework>()).add(framework);
+      this.#byProcess.getOrInsertComputed(event.process, () => new Set<Framework>()).add(framework);
   }
 
   /** Returns undefined unless exactly one framework fits. */

@@ -1,6 +1,5 @@
 import { bisect, partitionPoint } from "../../../base/binary-search.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import type { LogIndex } from "./log-index.ts";
@@ -141,7 +140,7 @@ class HistoryReader {
     }
     if (hasAttempt || !hasSuspect) this.#findNeighbors(send, hasAttempt);
     if (isFresh && send.outcome === "acknowledged") this.#noteFreshSend(send);
-    if (hasAttempt) getOrCreate(this.#unfollowed, send.connectionId, () => []).push(send);
+    if (hasAttempt) this.#unfollowed.getOrInsertComputed(send.connectionId, () => []).push(send);
   }
 
   #noteFreshSend({ connectionId, requestId, arrivalMs }: Send): void {
@@ -164,7 +163,7 @@ class HistoryReader {
 
   /** Adds an attempt to its record's history. Returns false if it was left out because the history is truncated. */
   #addAttempt(send: Send, records: IdentifiedBatch, index: number, identity: number): boolean {
-    const history = getOrCreate(this.#histories, identity, () => ({
+    const history = this.#histories.getOrInsertComputed(identity, () => ({
       topic: send.topic,
       key: records.keyAt(index),
       keyHash: records.keyHashAt(index),

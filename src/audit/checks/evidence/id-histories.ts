@@ -1,4 +1,3 @@
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Attempt, Copy } from "./histories.ts";
 import type { IdentifiedBatch } from "./identity.ts";
@@ -78,7 +77,7 @@ export function fillIdHistories(
         addAttempt(history, { send, index, identity, isMissing });
         const offset = send.baseOffset + index;
         if (send.baseOffset < 0) {
-          const waiting = getOrCreate(unplaced, identity, () => []);
+          const waiting = unplaced.getOrInsertComputed(identity, () => []);
           if (!waiting.includes(history)) waiting.push(history);
         } else if (
           log !== undefined &&

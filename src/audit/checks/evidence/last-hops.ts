@@ -1,9 +1,7 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { programOf } from "../../../timeline/run-events.ts";
 import type { Call } from "../processes/calls.ts";
 import type { Arrivals } from "./arrivals.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { commitPast, type GroupProgress, usualCommitGapMsOf } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import { attemptBehind, type Copy } from "./histories.ts";
@@ -60,7 +58,7 @@ export class LastHops {
     this.evidence = evidence;
     this.arrivals = arrivals;
     const { deliveries } = arrivals;
-    this.#arrived = groupBy(
+    this.#arrived = Map.groupBy(
       [...deliveries.ids.keys()].filter((input) =>
         deliveries.isComplete((sink) => sink.finalCount(input)),
       ),
@@ -165,7 +163,9 @@ export class LastHops {
 
   #consumptionOf({ log, offset }: Copy): Consumption {
     const { consumers, transactions, fetches, activity } = this.evidence;
-    const groups = getOrCreate(this.#progress, log, () => consumers.progressOn(log, transactions));
+    const groups = this.#progress.getOrInsertComputed(log, () =>
+      consumers.progressOn(log, transactions),
+    );
     const progress = groups.find((each) => commitPast(each, offset) !== undefined) ?? groups[0];
     const commitMs = progress && commitPast(progress, offset)?.timeMs;
     const own = fetches.of(log, offset).filter(({ timeMs }) => timeMs <= (commitMs ?? Infinity));
@@ -176,7 +176,8 @@ export class LastHops {
       progress,
       commitMs,
       usualCommitGapMs:
-        progress && getOrCreate(this.#commitGapsMs, progress, () => usualCommitGapMsOf(progress)),
+        progress &&
+        this.#commitGapsMs.getOrInsertComputed(progress, () => usualCommitGapMsOf(progress)),
       clientId: last?.clientId ?? null,
       fetchesMs: own.map(({ timeMs }) => timeMs),
       process:

@@ -14,7 +14,6 @@ import type {
 } from "../../../timeline/source.ts";
 import { traitsOf } from "../../../timeline/target-traits.ts";
 import type { Deliveries } from "../inputs/deliveries.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { identifyRecords } from "./identity.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { OffsetRange } from "../results/types.ts";
@@ -37,7 +36,7 @@ export class LogIndexes {
       (log) => new LogIndex(log, compactedIds.has(log.topicId) ? "configured" : otherwise),
     );
     for (const log of this.all)
-      getOrCreate(this.#byTopicId, log.topicId, () => [])[log.partition] = log;
+      this.#byTopicId.getOrInsertComputed(log.topicId, () => [])[log.partition] = log;
   }
 
   /** Returns the log of a partition, or undefined if its topic was deleted or it could not be read. */
@@ -216,10 +215,9 @@ export class LogIndex {
     if (epoch?.leaderEpoch === leaderEpoch) epoch.last = last;
     else this.#epochs.push({ first: baseOffset, last, leaderEpoch });
     if (transaction === "open") {
-      getOrCreate(this.#openRecords, batchProducerId(batch), () => new OffsetSet()).add(
-        baseOffset,
-        last,
-      );
+      this.#openRecords
+        .getOrInsertComputed(batchProducerId(batch), () => new OffsetSet())
+        .add(baseOffset, last);
     }
     this.#addRecords(
       batch,

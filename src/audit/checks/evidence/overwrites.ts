@@ -1,7 +1,6 @@
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import type { OffsetRange } from "../results/types.ts";
 import type { ClusterHistory } from "./cluster-history.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { Send } from "./sends.ts";
@@ -28,7 +27,7 @@ export class Overwrites {
   }
 
   read(log: LogIndex, send: Send, recordCount: number): void {
-    const writes = getOrCreate(this.#writes, log, () => ({
+    const writes = this.#writes.getOrInsertComputed(log, () => ({
       epochs: new Map<number, OffsetSet>(),
       sequences: new Map<string, number>(),
       appended: new OffsetSet({ tracksRepeats: true }),
@@ -42,7 +41,9 @@ export class Overwrites {
     // A new append shows that the leader had nothing from this offset on. An idempotent retry may be acknowledged at its
     // original offset, so it says nothing about later ones.
     const last = isRetry ? send.baseOffset + recordCount - 1 : Infinity;
-    getOrCreate(writes.epochs, epoch.timeMs, () => new OffsetSet()).add(send.baseOffset, last);
+    writes.epochs
+      .getOrInsertComputed(epoch.timeMs, () => new OffsetSet())
+      .add(send.baseOffset, last);
   }
 
   /** Returns the offsets within `range` that were acknowledged for two writes, of which the log has lost one. */

@@ -1,5 +1,4 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Send } from "./sends.ts";
 
 /** The writes of one client id to one topic. A topic that was deleted and created again counts as another. */
@@ -65,7 +64,7 @@ export class Producers {
       activity.lastAcknowledgedSendsMs.set(send.partition, Math.max(previousMs, send.arrivalMs));
     } else {
       const { resultMs, faultId } = send;
-      getOrCreate(this.#failures, send.clientId, () => []).push({ resultMs, faultId });
+      this.#failures.getOrInsertComputed(send.clientId, () => []).push({ resultMs, faultId });
       if (faultId !== null && send.error === null)
         this.#connectionFaultIds.set(send.connectionId, faultId);
     }
@@ -75,7 +74,7 @@ export class Producers {
     if (send.producerId >= 0) {
       this.#readGap(send);
       if (send.outcome === "acknowledged" && send.transactionalId === null)
-        getOrCreate(this.#firstSequences, sequenceKeyOf(send), () => send.baseSequence);
+        this.#firstSequences.getOrInsert(sequenceKeyOf(send), send.baseSequence);
     } else if (send.acks !== 0) {
       const pipeline = `${send.connectionId}/${send.topicId}/${send.partition}`;
       activity.hasUnsequencedPipeline ||= send.arrivalMs < (this.#lastResultsMs.get(pipeline) ?? 0);
@@ -107,12 +106,11 @@ export class Producers {
   }
 
   activityOf({ clientId, topic, topicId, arrivalMs }: Send): ProducerActivity {
-    const byClient = getOrCreate(
-      this.#activity,
+    const byClient = this.#activity.getOrInsertComputed(
       topicId,
       () => new Map<string, ProducerActivity>(),
     );
-    return getOrCreate(byClient, clientId, () => ({
+    return byClient.getOrInsertComputed(clientId, () => ({
       clientId,
       topic,
       topicId,

@@ -1,5 +1,4 @@
 import { TIMES } from "../common/times.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Attempt, HistoryPass, RecordHistory } from "./histories.ts";
 import type { Send } from "./sends.ts";
@@ -51,7 +50,7 @@ export function sortHistories(
   const entries = histories.map((history) => {
     const reason = weakestReason(evidence, history, nextFreshSendsMs);
     const isReplay = mayBeReplay(evidence, history, reason);
-    const count = getOrCreate(counts, history.topic, () => ({
+    const count = counts.getOrInsertComputed(history.topic, () => ({
       retry: 0,
       "possible-retry": 0,
       unknown: 0,

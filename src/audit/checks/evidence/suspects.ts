@@ -1,4 +1,3 @@
-import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex } from "./log-index.ts";
 
 /**
@@ -32,7 +31,7 @@ export class SuspectCollector {
   /** Adds the records that the logs have more than once, and returns the result. */
   finish(logs: readonly LogIndex[]): Suspects {
     const byTopic = new Map<string, LogIndex[]>();
-    for (const log of logs) getOrCreate(byTopic, log.topic, () => []).push(log);
+    for (const log of logs) byTopic.getOrInsertComputed(log.topic, () => []).push(log);
     const uniqueCounts = new Map<string, number>();
     for (const [topic, partitions] of byTopic) {
       uniqueCounts.set(topic, this.#addRepeated(sortedIdentities(partitions)));

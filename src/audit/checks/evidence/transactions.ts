@@ -1,6 +1,5 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
 import type { EndTransactionEvent, InitProducerIdEvent } from "../../../timeline/events.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Send } from "./sends.ts";
 
 /** A write within a transaction: a batch of records, or an offset commit. */
@@ -36,13 +35,13 @@ export class Transactions {
     // An unacknowledged commit ends nothing: the producer retries it, aborts, or is replaced.
     else if (event.isCommit && !event.isAcknowledged) {
       if (event.effectMs === undefined) return;
-      const commits = getOrCreate(this.#withheldCommits, event.transactionalId, () => []);
+      const commits = this.#withheldCommits.getOrInsertComputed(event.transactionalId, () => []);
       commits.push({ ...event, timeMs: event.effectMs });
       return;
     }
     const { timeMs, producerId, producerEpoch } = event;
     const isCommit = event.kind === "end-transaction" && event.isCommit;
-    const endings = getOrCreate(this.#endings, event.transactionalId, () => []);
+    const endings = this.#endings.getOrInsertComputed(event.transactionalId, () => []);
     const isAbort = event.kind === "end-transaction" && !event.isCommit && event.isAcknowledged;
     const effectMs = isAbort ? event.effectMs : undefined;
     endings.push({ timeMs, producerId, producerEpoch, isCommit, isAbort, effectMs });

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/group-by.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
 import type { WrongOutput } from "../inputs/aggregate.ts";
 import type { Call } from "../processes/calls.ts";
@@ -6,7 +5,6 @@ import type { Exit } from "../evidence/activity.ts";
 import type { Copy } from "../evidence/histories.ts";
 import type { LastSeen } from "../results/non-delivery.ts";
 import type { IrregularInput } from "../inputs/irregular-inputs.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { countOffsets, OffsetSet } from "../evidence/offset-set.ts";
 import { toFaultEvent } from "../evidence/timeline.ts";
@@ -256,10 +254,10 @@ export class Findings {
       parts.every((part, index) => part === last.parts[index])
     )
       return last.tally;
-    const tallies = getOrCreate(this.#tallies, log, () => new Map<string, Tally>());
-    const tally = getOrCreate(tallies, JSON.stringify(parts), () => {
+    const tallies = this.#tallies.getOrInsertComputed(log, () => new Map<string, Tally>());
+    const tally = tallies.getOrInsertComputed(JSON.stringify(parts), () => {
       const created = new Tally(incident, this.#sampleKeyCount);
-      if (isEndToEnd !== true) getOrCreate(this.#atBrokers, log, () => []).push(created);
+      if (isEndToEnd !== true) this.#atBrokers.getOrInsertComputed(log, () => []).push(created);
       return created;
     });
     this.#last = { parts, tally };
@@ -293,7 +291,7 @@ export class Findings {
 
   /** Returns the findings: errors first, then by kind, then oldest first. Call it after the last check. */
   finish(severityOf: (tally: Tally) => Incident["severity"]): TalliedFinding[] {
-    const byLog = groupBy(this.#settle(), ({ incident }) => incident.log);
+    const byLog = Map.groupBy(this.#settle(), ({ incident }) => incident.log);
     const findings = [...byLog].flatMap(([log, tallies]) => {
       const wanted = tallies.flatMap((tally) => (tally.isStored ? sampleOffsets(tally) : []));
       const keys =

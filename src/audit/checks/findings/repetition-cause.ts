@@ -1,5 +1,4 @@
 // Explains a duplicate by the events between its two writes, such as an error, a process exit or a rebalance.
-import { groupBy } from "../../../base/group-by.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import { type Call, hasFailed, isDelayed, nameOf } from "../processes/calls.ts";
 import type { Fix } from "../results/cause.ts";
@@ -243,7 +242,7 @@ function failureOf(error: string | null): Pair["facts"] {
 
 /** Pairs each item with the next one that has the same key. */
 function successive<T>(items: readonly T[], keyOf: (item: T) => string): [T, T][] {
-  return [...groupBy(items, keyOf).values()].flatMap(([first, ...rest]) =>
+  return [...Map.groupBy(items, keyOf).values()].flatMap(([first, ...rest]) =>
     rest.map((item, index): [T, T] => [rest[index - 1] ?? first, item]),
   );
 }

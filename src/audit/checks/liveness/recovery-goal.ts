@@ -40,7 +40,7 @@ export class RecoveryGoal implements Goal {
 
   /** A stuck partition shows only once it has input, so the goal is not met until the feed has written to every partition again. */
   get isMet(): boolean {
-    const hasFedAll = [...this.#oldPartitions].every((each) => this.#hasDelivered.has(each));
+    const hasFedAll = this.#oldPartitions.isSubsetOf(this.#hasDelivered);
     const isFullyWorking = !this.#isDiverting && this.#work.memberships.dropouts.length === 0;
     return this.#worksAgain && isFullyWorking && (hasFedAll || !this.#work.isFed);
   }

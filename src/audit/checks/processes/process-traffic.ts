@@ -4,7 +4,6 @@ import type { TopicFilter } from "../../../faults/model/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { GroupLagEvent, RunEvent } from "../../../timeline/run-events.ts";
 import { Calls } from "./calls.ts";
-import { getOrCreate } from "../common/collections.ts";
 import { Occurrences } from "../common/occurrences.ts";
 import { Programs } from "./programs.ts";
 import { WorkClock } from "../common/work-clock.ts";
@@ -237,7 +236,7 @@ export class ObservedTraffic implements TrafficView {
       process.fetches.add(timestampMs);
       process.assignedMs = Math.min(process.assignedMs, timestampMs);
       for (const { topic } of topics) {
-        getOrCreate(this.firstFetchesMs, topic, () => timestampMs);
+        this.firstFetchesMs.getOrInsert(topic, timestampMs);
         this.#addFetch(topic, sender);
       }
     }
@@ -276,5 +275,5 @@ export function losesAssignment({ api, errors }: RequestLogEntry): boolean {
 }
 
 function hasAny({ apis }: GroupTraffic, wanted: ReadonlySet<string>): boolean {
-  return [...apis].some((api) => wanted.has(api));
+  return !apis.isDisjointFrom(wanted);
 }

@@ -3,7 +3,6 @@
 import type { GroupLagEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { Library } from "../results/cause.ts";
 import { EarlyCommits } from "./early-commits.ts";
-import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { TIMES } from "../common/times.ts";
 import type { RunViews } from "./views.ts";
@@ -158,8 +157,7 @@ export class ProcessingRate {
   }
 
   #readOffsets({ group, offsets }: GroupLagEvent): void {
-    const commits = getOrCreate(
-      this.#partitionCommits,
+    const commits = this.#partitionCommits.getOrInsertComputed(
       group,
       () => new Map<number, PartitionCommit>(),
     );

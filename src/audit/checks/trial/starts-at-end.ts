@@ -2,7 +2,6 @@
 import type { LedgerEvent, PartitionRef } from "../../../timeline/events.ts";
 import type { Fix } from "../results/cause.ts";
 import { Clients } from "../evidence/clients.ts";
-import { getOrCreate } from "../common/collections.ts";
 
 /** A member of a group that had no committed offset, and began to read at the end of the log. */
 export interface StartAtEnd {
@@ -36,7 +35,9 @@ export function findStartAtEnd(events: Iterable<LedgerEvent>, topic: string): St
   ): void => {
     for (const each of partitions) {
       if (each.topic !== topic) continue;
-      const start = getOrCreate(starts, `${each.partition}/${clientId}`, () => newStart(clientId));
+      const start = starts.getOrInsertComputed(`${each.partition}/${clientId}`, () =>
+        newStart(clientId),
+      );
       if (start.fetchOffset === undefined) update(start, each);
     }
   };

@@ -13,7 +13,6 @@ import type { EventReader } from "../../../timeline/writer.ts";
 import { stallsOf } from "../results/cause.ts";
 import type { FaultCoverage } from "../applications/coverage.ts";
 import type { Deliveries } from "../inputs/deliveries.ts";
-import { getOrCreate } from "../common/collections.ts";
 import {
   compareFindings,
   exitMsOf,
@@ -96,7 +95,7 @@ export class KnownEntries implements EventReader {
     else if (event.kind === "request") {
       const { groups, topics, clientId } = event.request;
       for (const key of [...groups, ...topics.map(({ topic }) => clientKeyOf(clientId, topic))])
-        getOrCreate(this.#senders, key, () => new Set()).add(programOf(event.process));
+        this.#senders.getOrInsertComputed(key, () => new Set()).add(programOf(event.process));
     }
   }
 
@@ -136,7 +135,7 @@ export class KnownEntries implements EventReader {
     const ended = this.#periods.at(-1) ?? START;
     for (const input of deliveries.ids.keys()) {
       if (!deliveries.hasArrived(input) && deliveries.isOvertaken(input))
-        getOrCreate(this.#overtakenIn, input, () => ended);
+        this.#overtakenIn.getOrInsert(input, ended);
     }
     this.#periods.push(period);
   }

@@ -1,5 +1,4 @@
 // The time and the result of each step. One function decides a result, during the run without findings and after it with them.
-import { groupBy } from "../../../base/group-by.ts";
 import type { EarlyEnd, RunEvent, StepEndEvent } from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";
 import type { CodedFinding, TalliedFinding, Tally } from "../findings/findings.ts";
@@ -128,7 +127,7 @@ export class Steps implements EventReader {
   results({ verdict, findings, absent, byInput }: StepAudit): CodedStep[] {
     const unexplained = new Set(absent.filter((input) => !byInput.has(input)));
     const harms = findings.filter(({ severity }) => severity !== "warning");
-    const blamed = groupBy(
+    const blamed = Map.groupBy(
       harms.flatMap((finding) => this.#blame(finding)),
       ({ step }) => step,
     );
@@ -159,7 +158,7 @@ export class Steps implements EventReader {
 
   /** Returns the share of each step in a finding. Harm before the first step, or at the last stop, belongs to none. */
   #blame(finding: TalliedFinding) {
-    const shares = groupBy(timesOf(finding), (timeMs) =>
+    const shares = Map.groupBy(timesOf(finding), (timeMs) =>
       timeMs > this.#stopMs ? undefined : this.#ended.findLast(({ startMs }) => startMs < timeMs),
     );
     return Array.from(shares, ([step, { length }]) => ({

@@ -1,5 +1,4 @@
 import { isFlushMsIgnored } from "../../../base/flush-config.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { countCommittedUnchecked } from "../evidence/absences.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
@@ -52,7 +51,7 @@ function findIgnoredFlushMs(evidence: Evidence): CodedWarning[] {
   const ignored = usagesOf(evidence).flatMap(({ topic, configs }) =>
     configs.filter(isFlushMsIgnored).map((flush) => ({ topic, flush })),
   );
-  const groups = groupBy(ignored, ({ flush }) => `${flush.flushMessages}/${flush.flushMs}`);
+  const groups = Map.groupBy(ignored, ({ flush }) => `${flush.flushMessages}/${flush.flushMs}`);
   return [...groups.values()].map((group) => ({
     code: "flush-ms-ignored",
     topics: [...new Set(group.map(({ topic }) => topic))].sort(),

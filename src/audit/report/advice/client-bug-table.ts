@@ -1,5 +1,4 @@
 // The reported bugs of client libraries and frameworks, each with the evidence that a timeline must have for it.
-import { groupBy } from "../../../base/group-by.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import { hasFailed } from "../../checks/processes/calls.ts";
 import { type Fix, type Framework, type Library, stallsOf } from "../../checks/results/cause.ts";
@@ -297,7 +296,7 @@ function hasResetAfterCoordinatorError({ source }: Evidence): boolean {
     if (["OffsetFetch", "ListOffsets"].includes(event.request.api)) lookups.push(event);
   }
   lookups.sort((a, b) => a.request.timestampMs - b.request.timestampMs);
-  return [...groupBy(lookups, ({ process }) => process).values()].some((own) =>
+  return [...Map.groupBy(lookups, ({ process }) => process).values()].some((own) =>
     own.some(
       ({ request: { errors } }, index) =>
         errors?.some((each) => COORDINATOR_ERRORS.has(each)) === true &&

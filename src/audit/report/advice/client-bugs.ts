@@ -1,8 +1,6 @@
 // Matches findings with reported bugs. A match changes the cause and the advice, never the verdict.
-import { groupBy } from "../../../base/group-by.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import { stallsOf } from "../../checks/results/cause.ts";
-import { getOrCreate } from "../../checks/common/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { CodedFinding } from "../../checks/findings/findings.ts";
 import type { Stall } from "../../checks/results/liveness.ts";
@@ -77,7 +75,7 @@ function suspectsOf({ source }: Evidence, { cause, clientId }: CodedFinding) {
       .filter(([process, requests]) => hasWorkOf(stall, process, requests))
       .flatMap(([, requests]) =>
         Array.from(
-          groupBy(requests, (each) => each.clientId ?? ""),
+          Map.groupBy(requests, (each) => each.clientId ?? ""),
           ([id, own]) => ({ clientId: id, requests: own }),
         ),
       ),
@@ -105,7 +103,7 @@ function lastRequestsOf(events: Iterable<RunEvent>, stall: Stall): Map<string, R
     }
     if (event.kind !== "request" || !concerns(event.request, stall)) continue;
     const { request, process } = event;
-    const last = getOrCreate(processes, process, () => new Map<string, RequestLogEntry>());
+    const last = processes.getOrInsertComputed(process, () => new Map<string, RequestLogEntry>());
     const key = `${request.api} ${request.clientId}`;
     // The logs of the nodes are read one after another, so a request may be older than the last one, or than its process.
     if (request.timestampMs >= (last.get(key)?.timestampMs ?? sinceMs.get(process) ?? 0))

@@ -1,5 +1,4 @@
 // The coverage map: a row for each subject, and a cell for each of its outcomes.
-import { groupBy } from "../../../base/group-by.ts";
 import { card, type Content, type Markup, markup, prose, section } from "../text/markup.ts";
 import { countIn, formatStates, STATE_NAMES } from "./text.ts";
 import { type FaultPoint, POINT_STATES, type PointState } from "../model/exploration.ts";
@@ -68,7 +67,7 @@ ${renderRows(singles)}`;
 /** A `summary` must not contain links, so the cells follow the `details`, whose state shows the table through CSS. */
 function renderRows(points: readonly FaultPoint[]): Markup[] {
   return Array.from(
-    groupBy(points, ({ subject }) => subject),
+    Map.groupBy(points, ({ subject }) => subject),
     ([
       subject,
       row,

@@ -1,5 +1,4 @@
 // The entries of `known` that a report offers for its errors.
-import { groupBy } from "../../../base/group-by.ts";
 import { allowsStep, FAULT_CLASSES, type KnownEntry } from "../../../timeline/known-entry.ts";
 import type { Finding } from "../model/types.ts";
 
@@ -16,7 +15,7 @@ export function knownEntriesOf(findings: readonly Finding[]): string[] {
     severity === "error" ? signatures : [],
   );
   if (all.some(({ after }) => after === undefined)) return [];
-  return Array.from(groupBy(all, ({ principle }) => principle).values(), (same) => {
+  return Array.from(Map.groupBy(all, ({ principle }) => principle).values(), (same) => {
     const sinks = [...new Set(same.flatMap(({ sink }) => sink ?? []))];
     const after = fewestItemsFor([...new Set(same.flatMap((each) => each.after ?? []))]);
     const sink = sinks.length > 1 ? sinks : sinks[0];

@@ -1,6 +1,5 @@
 // Chooses the messages of the application that a finding or a doubt quotes.
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
-import { getOrCreate } from "../../checks/common/collections.ts";
 import { readSends } from "../../checks/evidence/sends.ts";
 import { summarizeMessage, quotableLinesOf } from "../../checks/processes/output-summary.ts";
 import { type LogMessage, type MessageKind, messagesIn } from "../../checks/processes/messages.ts";
@@ -218,7 +217,9 @@ function valueHiderOf(
   const byEnding = new Map<string, Set<string>>();
   for (const line of hidden.keys()) {
     for (let end = MIN_VALUE_LENGTH; end <= line.length; end += 1)
-      getOrCreate(byEnding, line.slice(end - MIN_VALUE_LENGTH, end), () => new Set()).add(line);
+      byEnding
+        .getOrInsertComputed(line.slice(end - MIN_VALUE_LENGTH, end), () => new Set())
+        .add(line);
   }
   const hide = (value: string): void => {
     for (const line of byEnding.get(value.slice(-MIN_VALUE_LENGTH)) ?? [])

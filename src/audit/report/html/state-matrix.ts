@@ -1,5 +1,4 @@
 // The table of states by faults in the HTML report of a run. An exploration has its coverage map instead.
-import { groupBy } from "../../../base/group-by.ts";
 import type { StepResult } from "../../checks/verdict/steps.ts";
 import { COMBINATIONS, partsOf, STATE_NAMES } from "../../../faults/combinations/table.ts";
 import { card, type Content, type Markup, markup, section } from "../text/markup.ts";
@@ -45,14 +44,14 @@ export function renderStateMatrix(report: Report, groups: readonly ShownGroup[])
   const unplayed = earlyEnd?.unplayedSteps ?? [];
   if (steps.length + unplayed.length === 0 || exploration !== undefined) return false;
   const all = [...steps, ...unplayed.map((name) => ({ name, result: null }))];
-  const stepsByName = groupBy(all, ({ name }) => name);
+  const stepsByName = Map.groupBy(all, ({ name }) => name);
   const cells = Array.from(stepsByName.keys(), (name) => cellOf(name, report));
   const states = STATE_NAMES.filter((state) => cells.some((cell) => cell.state === state));
   const renderCell = (cell: Cell | undefined): Markup =>
     markup`<td>${cell !== undefined && renderResults(cell.name, stepsByName.get(cell.name) ?? [], groups)}</td>`;
   const renderRows = (shown: readonly Cell[]): Markup[] =>
     Array.from(
-      groupBy(shown, ({ row }) => row),
+      Map.groupBy(shown, ({ row }) => row),
       ([row, inRow]) =>
         markup`<tr><th scope="row">${row}</th>${states.map((state) => renderCell(inRow.find((cell) => cell.state === state)))}</tr>\n`,
     );
@@ -101,7 +100,7 @@ function renderResults(
     ({ severity, steps }) => severity === "error" && steps.includes(name),
   );
   return Array.from(
-    groupBy(plays, ({ result }) => result),
+    Map.groupBy(plays, ({ result }) => result),
     ([result, { length }]) => {
       const times = length > 1 ? ` ×${length}` : "";
       if (result === null)

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/group-by.ts";
 import type { FaultEvent, PartitionChange, Timeline } from "../../checks/results/types.ts";
 import type { Finding } from "../model/types.ts";
 import { renderChart } from "./chart.ts";
@@ -100,14 +99,14 @@ function partitionHistories(timeline: Timeline, findings: readonly Finding[]) {
     const index = affected.indexOf(partitionName(first));
     return index === -1 ? affected.length : index;
   };
-  return [...groupBy(timeline.partitionChanges, partitionName).values()].sort(
+  return [...Map.groupBy(timeline.partitionChanges, partitionName).values()].sort(
     (a, b) => rankOf(a) - rankOf(b) || b.length - a.length,
   );
 }
 
 /** A row for each kind of finding, and more rows where the labels would overlap. */
 function findingRows(timeline: Timeline, findings: readonly Finding[]): Markup[] {
-  return [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
+  return [...Map.groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
     const marks = group.map((finding) => findingMark(finding, timeline));
     return stack(marks)
       .slice(0, MAX_FINDING_ROWS)

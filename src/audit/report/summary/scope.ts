@@ -1,6 +1,5 @@
 // Rule `stated-scope`: a pass says what the faults hit and what they did not, and its report names the longest outage.
 import { parseAddress } from "../../../base/address.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import type { DependencyScope } from "../../checks/applications/dependency-use.ts";
 import { isOnApplication, NODE_EXITS } from "../../checks/evidence/cluster-history.ts";
 import { TIMES } from "../../checks/common/times.ts";
@@ -62,7 +61,7 @@ export function describeDetails(report: Report): string[] {
 /** Returns a line for each reason why steps had nothing to test, with the names of those steps. */
 function describeSkippedSteps({ steps = [] }: Report): string[] {
   const skipped = steps.filter(({ result }) => result === "skipped");
-  const byNote = groupBy(skipped, ({ note }) => note);
+  const byNote = Map.groupBy(skipped, ({ note }) => note);
   return Array.from(byNote, ([note, group]) => {
     const names = new Set(group.map(({ name, aim }) => `${name} ${aim}`.trim()));
     return `${list([...names])} had ${note}`;

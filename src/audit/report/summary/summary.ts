@@ -1,5 +1,4 @@
 // The summary of an audit, a run or an exploration. `layout.ts` turns it into text.
-import { groupBy } from "../../../base/group-by.ts";
 import type { TargetInfo } from "../../../faults/model/fault-target.ts";
 import { UPGRADE_ADVICE } from "../advice/advice.ts";
 import {
@@ -56,7 +55,7 @@ export function summaryOf(report: Report): Summary {
   const groups = groupsOf(report);
   const withSeverity = (wanted: Finding["severity"]) =>
     groups.filter(({ severity }) => severity === wanted);
-  const warned = groupBy(withSeverity("warning"), ({ kind }) => kind);
+  const warned = Map.groupBy(withSeverity("warning"), ({ kind }) => kind);
   return {
     conclusion: conclusionOf(report),
     reasons: [

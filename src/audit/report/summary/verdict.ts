@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/group-by.ts";
 import { principleOf } from "../../checks/verdict/principle.ts";
 import {
   ABSENCE_TERMS,
@@ -167,7 +166,7 @@ export function groupsOf(report: Report, onlyKind?: Finding["kind"]): ShownGroup
 
 /** Groups the findings by their mistake. The group whose fix matters most comes first, and errors precede warnings. */
 export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
-  const mistakes = [...groupBy(findings, breachOf).values()].flatMap(bySinks);
+  const mistakes = [...Map.groupBy(findings, breachOf).values()].flatMap(bySinks);
   return mistakes
     .map(bestFirst)
     .sort(byImportance)
@@ -208,7 +207,7 @@ function bySinks(findings: readonly Finding[]): FindingGroup["findings"][] {
     ...new Set(signatures.map(({ sink }) => sink)),
   ];
   const widestFirst = findings.map(sinksOf).sort((a, b) => b.length - a.length);
-  const groups = groupBy(findings, (finding) =>
+  const groups = Map.groupBy(findings, (finding) =>
     widestFirst.find((sinks) => sinksOf(finding).every((sink) => sinks.includes(sink))),
   );
   return [...groups.values()];
@@ -216,7 +215,7 @@ function bySinks(findings: readonly Finding[]): FindingGroup["findings"][] {
 
 /** The best example is the first finding of the most important cause. */
 function bestFirst(findings: FindingGroup["findings"]): FindingGroup["findings"] {
-  const byCause = groupBy(findings, ({ kind, causeCode }) => `${kind} ${causeCode}`);
+  const byCause = Map.groupBy(findings, ({ kind, causeCode }) => `${kind} ${causeCode}`);
   const [best] = [...byCause.values()].sort(byImportance)[0] ?? findings;
   return [best, ...findings.filter((each) => each !== best)];
 }
@@ -276,14 +275,16 @@ export function titlesOf(
     "kind" | "causeCode" | "count" | "sameRecordsAs" | "isUnaccepted"
   >[],
 ): string {
-  const titles = [...groupBy(findings, titleWordsOf)].flatMap(([{ noun, condition }, group]) => {
-    const [{ kind }] = group;
-    const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
-    const rest = totalOf(group) - counted;
-    if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${condition}`;
-    if (kind === "wrong-output") return `${noun} ${condition} according to --check`;
-    return kind === "stalled" ? "application stalled" : [];
-  });
+  const titles = [...Map.groupBy(findings, titleWordsOf)].flatMap(
+    ([{ noun, condition }, group]) => {
+      const [{ kind }] = group;
+      const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
+      const rest = totalOf(group) - counted;
+      if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${condition}`;
+      if (kind === "wrong-output") return `${noun} ${condition} according to --check`;
+      return kind === "stalled" ? "application stalled" : [];
+    },
+  );
   return titles.join(", ");
 }
 

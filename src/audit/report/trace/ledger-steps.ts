@@ -3,7 +3,6 @@ import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import type { TraceStep } from "../model/types.ts";
 import { acksConfig, formatSeconds, quote } from "../text/values.ts";
 import { type ClusterHistory } from "../../checks/evidence/cluster-history.ts";
-import { getOrCreate } from "../../checks/common/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Copy } from "../../checks/evidence/histories.ts";
 import type { IdentifiedAttempt, IdHistory } from "../../checks/evidence/id-histories.ts";
@@ -75,7 +74,7 @@ class StepReader {
       groups: new Set(),
       isFetched: false,
     }));
-    for (const watch of watches) getOrCreate(this.#watches, watch.log, () => []).push(watch);
+    for (const watch of watches) this.#watches.getOrInsertComputed(watch.log, () => []).push(watch);
     return [steps, ...watches.map((watch) => watch.steps)];
   }
 

@@ -1,5 +1,4 @@
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
-import { getOrCreate } from "../../checks/common/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { IdentifiedBatch } from "../../checks/evidence/identity.ts";
@@ -71,9 +70,9 @@ export function findSubjects(
   for (const subject of subjects) {
     const { id, attempt } = subject;
     const index = id === undefined ? undefined : arrivals?.matcher.indexOf(id);
-    if (index !== undefined) subject.history = getOrCreate(byId, index, emptyIdHistory);
+    if (index !== undefined) subject.history = byId.getOrInsertComputed(index, emptyIdHistory);
     else if (attempt !== undefined)
-      subject.history = getOrCreate(byIdentity, attempt.identity, emptyIdHistory);
+      subject.history = byIdentity.getOrInsertComputed(attempt.identity, emptyIdHistory);
   }
   if (byId.size + byIdentity.size > 0) fillIdHistories(evidence, arrivals, byId, byIdentity);
   for (const subject of unidentified) subject.history = ownHistoryOf(subject);

@@ -1,5 +1,4 @@
 // Describes the differences between two samples, for the timeline.
-import { groupBy } from "../../../base/group-by.ts";
 import type { ClusterEvent, PartitionSummary } from "../../api/types.ts";
 import type { Sample } from "./sample.ts";
 
@@ -71,7 +70,7 @@ function isrChanges(old: PartitionSummary, now: PartitionSummary): Change[] {
 
 /** Replaces many changes of the same severity with one, which describes an example. */
 function merged(changes: readonly Change[]): Change[] {
-  return [...groupBy(changes, ({ severity }) => severity).values()].flatMap((similar) => {
+  return [...Map.groupBy(changes, ({ severity }) => severity).values()].flatMap((similar) => {
     if (similar.length <= MAX_DESCRIPTIONS) return similar;
     // The user's own topics matter more than the internal ones, whose names start with "__".
     const example = similar.find(({ description }) => !description.includes("__")) ?? similar[0];

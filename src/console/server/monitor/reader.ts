@@ -1,6 +1,5 @@
 import { must } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import type { OpenTransaction, Quorum, TopicPartitions } from "../../api/types.ts";
 import {
@@ -165,7 +164,7 @@ function currentValueOf<T>({ hasFailed, value }: Poll<T>): T | null {
 function partitionsByLeader({ topics }: MetadataResponse): Map<number, TopicPartitions[]> {
   const byLeader = new Map<number, TopicPartitions[]>();
   for (const { name, partitions } of topics) {
-    for (const [leaderId, led] of groupBy(partitions, (each) => each.leaderId)) {
+    for (const [leaderId, led] of Map.groupBy(partitions, (each) => each.leaderId)) {
       const entries = byLeader.get(leaderId) ?? [];
       entries.push({ topic: name ?? "", partitions: led.map((each) => each.partitionIndex) });
       byLeader.set(leaderId, entries);

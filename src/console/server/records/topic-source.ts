@@ -1,5 +1,4 @@
 import { must } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { SendRequest } from "../../../client/send-request.ts";
 import { APIS } from "../../../protocol/apis.ts";
@@ -37,7 +36,7 @@ export class TopicSource {
   /** Looks up an offset of each partition. Those whose leader does not report it are left out. */
   async offsets(query: OffsetQuery): Promise<ReadonlyMap<number, number>> {
     const topic = this.#topic;
-    const byLeader = groupBy(this.#leaders, ([, send]) => send);
+    const byLeader = Map.groupBy(this.#leaders, ([, send]) => send);
     const tables = await Promise.all(
       [...byLeader].map(([send, entries]) => {
         const partitions = entries.map(([partition]) => partition);
@@ -56,7 +55,7 @@ export class TopicSource {
       return leaderEpoch === undefined ? [] : { send, partition, leaderEpoch };
     });
     const responses = await Promise.all(
-      [...groupBy(wanted, ({ send }) => send)].map(([send, partitions]) => {
+      [...Map.groupBy(wanted, ({ send }) => send)].map(([send, partitions]) => {
         const topics = [{ topic: this.#topic, partitions }];
         return send(APIS.offsetForLeaderEpoch, 3, { replicaId: CONSUMER_REPLICA_ID, topics }).catch(
           nullIfFailed,
@@ -71,10 +70,10 @@ export class TopicSource {
 
   /** Carries out the plan of each scan, and returns the number of bytes received. */
   async fetch(scans: readonly PartitionScan[]): Promise<number> {
-    const byLeader = groupBy(scans, ({ partition }) => this.#leaders.get(partition));
+    const byLeader = Map.groupBy(scans, ({ partition }) => this.#leaders.get(partition));
     const sizes = await Promise.all(
       [...byLeader].flatMap(([send, led]) =>
-        [...groupBy(led, (scan) => scan.plan().isStable)].map(([isStable, group]) =>
+        [...Map.groupBy(led, (scan) => scan.plan().isStable)].map(([isStable, group]) =>
           this.#fetchFrom(must(send, "a scanned partition has a leader"), group, isStable),
         ),
       ),

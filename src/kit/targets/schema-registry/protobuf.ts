@@ -3,7 +3,6 @@
 // kind registers, the other must be able to read. Only the messages and enums are converted.
 import protobuf from "protobufjs";
 import descriptor from "protobufjs/ext/descriptor.js";
-import { groupBy } from "../../../base/group-by.ts";
 import { addBuiltInImports, parseProtoFile } from "../../../audit/codecs/protobuf.ts";
 
 // The parts of descriptor.proto that define the encoding of a message.
@@ -212,7 +211,7 @@ function textOf(file: File): string {
 function messageLinesOf(message: Message, isProto2: boolean): string[] {
   checkDeclarations(message.field.length + message.nestedType.length);
   const isEntry = ({ options }: Message): boolean => options?.mapEntry === true;
-  const entries = groupBy(message.nestedType.filter(isEntry), ({ name }) => `.${name}`);
+  const entries = Map.groupBy(message.nestedType.filter(isEntry), ({ name }) => `.${name}`);
   const oneofOf = ({ oneofIndex = -1, proto3Optional }: Field) =>
     proto3Optional === true ? undefined : message.oneofDecl[oneofIndex];
   const lineOf = (field: Field): string => {
@@ -226,7 +225,7 @@ function messageLinesOf(message: Message, isProto2: boolean): string[] {
         : `map<${entry.field.map(typeNameOf).join(", ")}>`;
     return `${type} ${field.name} = ${field.number};`;
   };
-  const oneofs = groupBy(message.field, oneofOf);
+  const oneofs = Map.groupBy(message.field, oneofOf);
   return block(`message ${message.name}`, [
     ...message.field.flatMap((field) => {
       const oneof = oneofOf(field);

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/group-by.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import { type Api, APIS } from "../../../protocol/apis.ts";
@@ -214,7 +213,7 @@ export class Admin {
     moves: readonly (PartitionView & { readonly to: number })[],
   ): Promise<Pending> {
     const topics = Array.from(
-      groupBy(moves, ({ topic }) => topic),
+      Map.groupBy(moves, ({ topic }) => topic),
       ([name, ofTopic]) => ({
         name,
         partitions: ofTopic.map(({ partition, replicas, to }) => ({
@@ -237,7 +236,7 @@ export class Admin {
     const response = await this.#request(broker, APIS.electLeaders, 2, {
       electionType: PREFERRED_ELECTION,
       topicPartitions: Array.from(
-        groupBy(ids, ({ topic }) => topic),
+        Map.groupBy(ids, ({ topic }) => topic),
         ([topic, ofTopic]) => ({ topic, partitions: ofTopic.map(({ partition }) => partition) }),
       ),
       timeoutMs: MAX_REQUEST_MS,

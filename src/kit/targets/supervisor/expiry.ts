@@ -48,7 +48,7 @@ export function identitiesAt(
     memberIdsByGroup: new Map(
       [...members].filter(([, ids]) => ids.size > 0).map(([group, ids]) => [group, [...ids]]),
     ),
-    transactionalIds: [...transactionalIds].filter((id) => !longLived.has(id)),
+    transactionalIds: [...transactionalIds.difference(longLived)],
   };
 }
 

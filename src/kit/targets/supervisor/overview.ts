@@ -46,5 +46,5 @@ export function topicsReadWithoutGroup(
     new Set(some.flatMap(({ topics }) => topics.map(({ topic }) => topic)));
   const ofGroups = topicsOf(requests.filter(({ groups }) => groups.length > 0));
   const read = topicsOf(requests.filter(({ api }) => api === "Fetch" || api === "ListOffsets"));
-  return [...read].filter((topic) => !ofGroups.has(topic));
+  return [...read.difference(ofGroups)];
 }

@@ -1,5 +1,4 @@
 // Explains why writes to a topic stall. A client that retries reports nothing, but the brokers have seen its requests.
-import { groupBy } from "../../../base/group-by.ts";
 import { namesOf, type WriteDiagnosis } from "../../../client/topic-problems.ts";
 import type { LoggedRequest } from "../../control/api/types.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
@@ -27,7 +26,7 @@ export function diagnoseWrites(
   const isAtLeader = (request: LoggedRequest): boolean =>
     partitions.some((each) => each.leader === request.node && names(request.topics, each));
   const leaders = Array.from(
-    groupBy(partitions, ({ leader }) => leader),
+    Map.groupBy(partitions, ({ leader }) => leader),
     ([leader, led]) =>
       `Node ${leader}, the leader of ${namesOf(led)}, ` +
       describeRequests(

@@ -6,7 +6,6 @@ import { join } from "node:path";
 import type { DependencyDescription, Obstacle } from "../../../timeline/run-events.ts";
 import { type Address, addressText, parseAddress } from "../../../base/address.ts";
 import { must } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import { DEFAULT_NODE_COUNT } from "../../../kit/control/api/schemas.ts";
@@ -460,7 +459,7 @@ export class ComposeStack implements Deployment {
       .filter(({ Config }) => Config.Labels["com.docker.compose.oneoff"] !== "True")
       // The container that publishes a service's ports comes before its copies.
       .sort((a, b) => serviceOf(a).localeCompare(serviceOf(b)));
-    return groupBy(containers, (each) => originalOf(serviceOf(each)));
+    return Map.groupBy(containers, (each) => originalOf(serviceOf(each)));
   }
 
   #compose(...args: string[]): Promise<string> {

@@ -93,7 +93,7 @@ export class Application {
   #ownersSearchMs = -Infinity;
   /** By instance, the delay after its next exit. Each exit in a row doubles it. */
   readonly #backoffsMs = new Map<InstanceSpec, number>();
-  #onExited: (exit: ApplicationExit | Promise<ApplicationExit>) => void = ignore;
+  readonly #exit = Promise.withResolvers<ApplicationExit>();
   /** The exit that has ended the application before it was stopped. */
   #failure: ApplicationExit | null = null;
   #isUnderFaults = false;
@@ -113,7 +113,7 @@ export class Application {
     this.#drivers = this.#instances.filter(({ spec }) => spec.isDriver);
     this.names = this.#targets.map(({ spec }) => spec.name);
     this.#isRepeating = application.repeats;
-    this.exited = new Promise((resolve) => (this.#onExited = resolve));
+    this.exited = this.#exit.promise;
     void this.exited.then((exit) =>
       dependencies.timeline.append({ kind: "application-exit", ...exit }),
     );
@@ -165,7 +165,7 @@ export class Application {
       }
       return null;
     };
-    this.#onExited(this.#runTargets());
+    this.#exit.resolve(this.#runTargets());
     const problem = await waitFor(this.#targets);
     if (problem !== null || signal.aborted) return problem;
     const readyMs = clock.nowMs();
@@ -252,7 +252,7 @@ export class Application {
   async stop(): Promise<ApplicationExit> {
     this.#stopped.abort();
     // This has an effect only if `start` has not been called.
-    this.#onExited({ ...exitOf(0, null), status: "was not started", hasStarted: false });
+    this.#exit.resolve({ ...exitOf(0, null), status: "was not started", hasStarted: false });
     await this.#stopInstances();
     return this.exited;
   }

@@ -1,7 +1,6 @@
 // Lists the fault points of an application: each kind of request that it sends, times each outcome that Kafka can
 // give it. The list is a function of the state, and grows as results reveal the requests of recoveries.
 // Enumeration with reduction follows Filibuster (Meiklejohn et al., SoCC 2021).
-import { groupBy } from "../../../base/group-by.ts";
 import { TIMES } from "../../../audit/checks/common/times.ts";
 import { capabilitiesFor, isApplicationFault } from "../../../faults/table.ts";
 import { outcomesOf } from "../../outcomes/catalogue.ts";
@@ -124,7 +123,7 @@ class Enumeration {
         : this.#provokedBy(restart).filter(({ api }) => api !== "LeaveGroup");
     const isAtStartup = (api: TriggerApi): boolean => atStartup.some((each) => each.api === api);
     // A fault that makes the application exit reveals the requests of a start, not of a recovery.
-    const inRecovery = groupBy(
+    const inRecovery = Map.groupBy(
       provoked.filter(({ cause, traits }) => cause.isRoutine || !isAtStartup(traits.api)),
       ({ traits }) => traits.api,
     );
@@ -184,7 +183,7 @@ class Enumeration {
 
   #shutdownPoints(restart: SearchPoint): SearchPoint[] {
     const { steady, atShutdown, situation } = this.#survey;
-    const requests = groupBy(
+    const requests = Map.groupBy(
       [...steady.map(({ traits }) => traits), ...atShutdown],
       ({ api }) => api,
     );

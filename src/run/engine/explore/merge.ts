@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { must } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import type { PointState } from "../../../audit/report/model/exploration.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { pointsOf } from "./enumeration.ts";
@@ -64,7 +63,7 @@ export function mergeStates(states: readonly State[]): State {
     runCount: states.reduce((sum, { runCount }) => sum + runCount, 0),
   };
   const all = states.flatMap(({ results }) => Object.entries(results));
-  for (const [id, entries] of groupBy(all, ([each]) => each)) {
+  for (const [id, entries] of Map.groupBy(all, ([each]) => each)) {
     const results = entries
       .map(([, result]) => result)
       .sort((a, b) => PRECEDENCE.indexOf(a.state) - PRECEDENCE.indexOf(b.state));
@@ -86,7 +85,7 @@ export function mergeStates(states: readonly State[]): State {
 function mergeSurveys(surveys: readonly Survey[]): Survey | null {
   const [first] = surveys;
   if (first === undefined) return null;
-  const steady = groupBy(
+  const steady = Map.groupBy(
     surveys.flatMap((each) => each.steady),
     ({ traits, topic, group }) => [traits.api, topic, group].join(),
   );
@@ -113,5 +112,5 @@ function mergeSurveys(surveys: readonly Survey[]): Survey | null {
 }
 
 function distinctBy<T>(items: readonly T[], keyOf: (item: T) => string): T[] {
-  return Array.from(groupBy(items, keyOf).values(), ([first]) => first);
+  return Array.from(Map.groupBy(items, keyOf).values(), ([first]) => first);
 }

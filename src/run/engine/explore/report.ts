@@ -1,7 +1,6 @@
 // Derives the report of an exploration from its state.
 import { join } from "node:path";
 import { must } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import type {
   DistinctFailure,
   ExplorationDetails,
@@ -67,7 +66,7 @@ export function totalAfter({ total, survey }: State, report: RunReport): RunRepo
     coverage: report.coverage && { ...report.coverage, missed: [] },
   };
   const sum = combine(survey === null ? [added] : [total, added]);
-  const byCause = groupBy(sum.findings, ({ kind, causeCode, knownReason }) =>
+  const byCause = Map.groupBy(sum.findings, ({ kind, causeCode, knownReason }) =>
     [kind, causeCode, knownReason].join(),
   );
   const findings = Array.from(byCause.values(), (same) => ({
@@ -148,7 +147,7 @@ export function failurePathOf(number: number): string {
 function doubtsOf(points: readonly SearchPoint[], state: State): Doubt[] {
   const { results, survey, end, settings } = state;
   if (survey === null) return [doubtUntried({ count: 0, total: null, end, areAllPairs: false })];
-  const byState = groupBy(points, (point) => stateOf(point, state));
+  const byState = Map.groupBy(points, (point) => stateOf(point, state));
   if (settings.shard === null && [...byState.keys()].every((each) => each === "not-reached"))
     return [describeDoubt({ code: "no-fault-hit" })];
   const doubts: Doubt[] = [];
@@ -160,7 +159,7 @@ function doubtsOf(points: readonly SearchPoint[], state: State): Doubt[] {
     doubts.push(doubtUntried({ count, total, end, areAllPairs }));
   }
   const inconclusive = byState.get("inconclusive") ?? [];
-  for (const group of groupBy(inconclusive, ({ id }) => results[id]?.doubt?.code).values()) {
+  for (const group of Map.groupBy(inconclusive, ({ id }) => results[id]?.doubt?.code).values()) {
     const doubt = must(results[group[0].id]?.doubt, "an inconclusive point has a doubt");
     doubts.push(
       atPoints(

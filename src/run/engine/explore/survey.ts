@@ -1,6 +1,4 @@
 // The requests of an application, as an exploration has observed them. A survey is plain JSON, and part of the saved state.
-import { groupBy } from "../../../base/group-by.ts";
-import { getOrCreate } from "../../../audit/checks/common/collections.ts";
 import { Occurrences } from "../../../audit/checks/common/occurrences.ts";
 import { TIMES } from "../../../audit/checks/common/times.ts";
 import type { ObservedTraffic } from "../../../audit/checks/processes/process-traffic.ts";
@@ -124,7 +122,7 @@ export class RequestSample {
 
   /** One element per API. */
   get all(): RequestTraits[] {
-    const byApi = groupBy(this.#kinds.values(), ({ traits }) => traits.api);
+    const byApi = Map.groupBy(this.#kinds.values(), ({ traits }) => traits.api);
     return Array.from(byApi.values(), (kinds) =>
       kinds.map(({ traits }) => traits).reduce(mergeTraits),
     );
@@ -180,7 +178,7 @@ export class SurveyReader implements EventReader {
   read(event: RunEvent): void {
     if (event.kind === "phase" && event.phase === "stopping") this.#stopMs = event.timeMs;
     if (event.kind === "dependency-call")
-      getOrCreate(this.#calls, event.endpoint, () => new Occurrences()).add(event.startMs);
+      this.#calls.getOrInsertComputed(event.endpoint, () => new Occurrences()).add(event.startMs);
     if (event.kind !== "request") return;
     (event.request.timestampMs < this.#stopMs ? this.#running : this.#stopping).add(event.request);
   }

@@ -1,5 +1,4 @@
 // Applies a redactor to the fields of events and reports that may quote a secret.
-import { getOrCreate } from "../../../audit/checks/common/collections.ts";
 import type { AuditReport, Doubt } from "../../../audit/report/model/types.ts";
 import type { RunBeginEvent, RunFact } from "../../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../../timeline/writer.ts";
@@ -99,8 +98,8 @@ function distinctly(redact: Redact): Redact {
   // A name must not change when a part of it is saved later.
   const firstShown = new Map<string, string>();
   return (name) => {
-    const shown = getOrCreate(firstShown, name, () => redact(name));
-    const names = getOrCreate(originals, shown, () => []);
+    const shown = firstShown.getOrInsertComputed(name, () => redact(name));
+    const names = originals.getOrInsertComputed(shown, () => []);
     if (!names.includes(name)) names.push(name);
     return name === names[0] ? shown : `${shown} (${names.indexOf(name) + 1})`;
   };

@@ -228,18 +228,20 @@ function anyOf(values: readonly string[], patternOf: (value: string) => string):
 
 function anySpellingOf(secrets: readonly string[]): RegExp {
   return anyOf(secrets.flatMap(spellingsOf), (secret) => {
-    if (!isDistinctive(secret)) return `(?<![\\w-])${asLiteral(secret)}(?![\\w-])`;
+    if (!isDistinctive(secret)) return `(?<![\\w-])${RegExp.escape(secret)}(?![\\w-])`;
     // The passwords "example" and "password" are not meant in `./examples` and `--password=$VARIABLE`.
-    return /^[a-z]+$/.test(secret) ? `(?<!--)${secret}(?![a-z=])` : asLiteral(secret);
+    return /^[a-z]+$/.test(secret) ? `(?<!--)${secret}(?![a-z=])` : RegExp.escape(secret);
   });
 }
 
-const asLiteral = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 /** Matches after a host or a port, or outside a word, which leaves the files of a stack trace alone. */
 const asUrlPath = (path: string) =>
-  String.raw`(?=${asLiteral(path)})(?<=^|[^\w./-]|//[^\s/]+|:\d+|\w\.[a-z]+)${asLiteral(path)}(?![\w-])`;
+  String.raw`(?=${RegExp.escape(path)})(?<=^|[^\w./-]|//[^\s/]+|:\d+|\w\.[a-z]+)${RegExp.escape(path)}(?![\w-])`;
 /** Matches a value whose placeholders, such as `{db.port}`, have been filled. */
-const asTemplate = (value: string) => fixedPartsOf(value).map(asLiteral).join("\\S{1,200}?");
+const asTemplate = (value: string) =>
+  fixedPartsOf(value)
+    .map((part) => RegExp.escape(part))
+    .join("\\S{1,200}?");
 const fixedPartsOf = (value: string) => value.split(/\{[\w.-]+\}/).filter((part) => part !== "");
 
 function after(announcement: string, unquoted: RegExp, flags = "gi"): RegExp {

@@ -1,5 +1,4 @@
 import { stripVTControlCharacters } from "node:util";
-import { getOrCreate } from "../../../audit/checks/common/collections.ts";
 import { withPlainJson } from "../../../audit/checks/processes/output-summary.ts";
 import {
   isContinuation,
@@ -38,7 +37,7 @@ export function outputRecorderOf(timeline: EventSink, redact: Redact): (line: Ou
     const isContinued = isContinuation(text);
     if (isContinued && lastKind === null) return;
     const kind = (isContinued ? lastKind : undefined) ?? kindOf({ text, stream });
-    const left = getOrCreate(allowances, kind, () => ({ bytes: ALLOWANCE.bytes, timeMs }));
+    const left = allowances.getOrInsertComputed(kind, () => ({ bytes: ALLOWANCE.bytes, timeMs }));
     left.bytes = Math.min(
       ALLOWANCE.bytes,
       left.bytes + (timeMs - left.timeMs) * ALLOWANCE.bytesPerMs,

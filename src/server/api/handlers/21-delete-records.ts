@@ -6,7 +6,6 @@ import type { ReplicaManager } from "../../../replica/manager.ts";
 import { toKafkaError } from "../../../replica/partition/errors.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";
-import { groupBy } from "../../../base/group-by.ts";
 
 // DeleteRecords, versions 0-2 (KIP-107); v2 is flexible.
 //
@@ -45,7 +44,7 @@ export function deleteRecordsHandler(dependencies: {
 
 /** Keeps the last entry of each partition, as Kafka does. */
 function withoutRepeats(topics: DeleteRecordsRequest["topics"]): DeleteRecordsRequest["topics"] {
-  const byName = groupBy(topics, ({ name }) => name);
+  const byName = Map.groupBy(topics, ({ name }) => name);
   return Array.from(byName, ([name, entries]) => {
     const all = entries.flatMap(({ partitions }) => partitions);
     const byIndex = new Map(all.map((partition) => [partition.partitionIndex, partition]));

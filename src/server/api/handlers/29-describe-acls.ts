@@ -1,5 +1,4 @@
 import { must } from "../../../base/assert.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { type ApiError, apiError, errorFields } from "../../controller/core/controller.ts";
 import { matchesFilter, patternKey, validateFilter } from "../../security/acl/binding.ts";
@@ -23,7 +22,7 @@ export function describeAclsHandler(
     const found = [...deps.metadata.image.acls.values()].filter((acl) =>
       matchesFilter(filter, acl),
     );
-    const resources = Array.from(groupBy(found, patternKey).values(), (acls) => {
+    const resources = Array.from(Map.groupBy(found, patternKey).values(), (acls) => {
       const { resourceType, resourceName, patternType } = must(acls[0], "a pattern has an ACL");
       return { resourceType, resourceName, patternType, acls };
     });

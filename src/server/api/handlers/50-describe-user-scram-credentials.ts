@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/group-by.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
@@ -18,7 +17,7 @@ export function describeUserScramCredentialsHandler(dependencies: {
     const { scramCredentials } = dependencies.metadata.image;
     const requested = (users ?? []).map(({ name }) => name);
     const names = requested.length > 0 ? requested : [...scramCredentials.keys()];
-    const results = [...groupBy(names, (name) => name)].map(([user, mentions]) => {
+    const results = [...Map.groupBy(names, (name) => name)].map(([user, mentions]) => {
       if (mentions.length > 1) return rejected(user, "DUPLICATE_RESOURCE", DUPLICATE);
       const credentials = scramCredentials.get(user);
       if (credentials === undefined) return rejected(user, "RESOURCE_NOT_FOUND", NOT_FOUND);

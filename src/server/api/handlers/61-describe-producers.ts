@@ -7,7 +7,6 @@ import type { ReadablePartition } from "../../../replica/partition/readable-part
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { validateTopicName } from "../../../protocol/topic-names.ts";
 import type { Access } from "../../security/acl/access.ts";
-import { groupBy } from "../../../base/group-by.ts";
 
 // DescribeProducers, version 0 (KIP-664): returns the producer state of the local replica, whether
 // leader or follower. A partition that is listed twice is described once, because it may have many
@@ -25,7 +24,7 @@ export function describeProducersHandler({
   return handlerFor(APIS.describeProducers, rights, ({ topics }, { access }) => ({
     throttleTimeMs: 0,
     topics: Array.from(
-      groupBy(topics, ({ name }) => name),
+      Map.groupBy(topics, ({ name }) => name),
       ([name, entries]) => {
         const indexes = new Set(entries.flatMap(({ partitionIndexes }) => partitionIndexes));
         const partitions = [...indexes].map((index) =>

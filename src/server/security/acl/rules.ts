@@ -1,4 +1,3 @@
-import { groupBy } from "../../../base/group-by.ts";
 import {
   type AclBinding,
   coversName,
@@ -47,7 +46,7 @@ export class AclRules {
   readonly #prefixLengths: readonly number[];
 
   constructor(acls: readonly AclBinding[]) {
-    for (const [key, each] of groupBy(acls, patternKey))
+    for (const [key, each] of Map.groupBy(acls, patternKey))
       this.#byPattern.set(key, byPrincipal(each));
     this.#byPrincipal = byPrincipal(acls);
     const prefixed = acls.filter(({ patternType }) => patternType === Prefixed);
@@ -97,7 +96,7 @@ export class AclRules {
 }
 
 function byPrincipal(acls: readonly AclBinding[]): ByPrincipal {
-  return groupBy(acls, ({ principal }) => principal);
+  return Map.groupBy(acls, ({ principal }) => principal);
 }
 
 function aclsOf({ principal, host }: AclSubject, acls: ByPrincipal): AclBinding[] {

@@ -1,4 +1,3 @@
-import { groupBy } from "../../../../src/base/group-by.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 
@@ -30,10 +29,12 @@ export function parseKey(key: PartitionKey): { topicId: Uuid; partitionIndex: nu
 }
 
 export function byTopicId(keys: readonly PartitionKey[]): PartitionsById {
-  return [...groupBy(keys.map(parseKey), ({ topicId }) => topicId)].map(([topicId, parsed]) => ({
-    topicId,
-    partitions: parsed.map(({ partitionIndex }) => partitionIndex),
-  }));
+  return [...Map.groupBy(keys.map(parseKey), ({ topicId }) => topicId)].map(
+    ([topicId, parsed]) => ({
+      topicId,
+      partitions: parsed.map(({ partitionIndex }) => partitionIndex),
+    }),
+  );
 }
 
 /** Returns the name of the partition's topic, or undefined if the topic has been deleted. */

@@ -1,7 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { getOrCreate } from "../../../../src/audit/checks/common/collections.ts";
 import { auditCluster } from "../../../../src/audit/report/audit.ts";
 import { renderHtml } from "../../../../src/audit/report/html/html.ts";
 import { formatLines } from "../../../../src/audit/report/summary/layout.ts";
@@ -25,7 +24,7 @@ const reports = new Map<string, Promise<AuditReport>>();
 
 /** Audits a saved timeline once for all tests of this file. */
 function reportOf(name: string): Promise<AuditReport> {
-  return getOrCreate(reports, name, () => {
+  return reports.getOrInsertComputed(name, () => {
     const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));
     return auditCluster(source, request);
   });

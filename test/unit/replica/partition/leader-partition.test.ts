@@ -463,9 +463,6 @@ test("rejects appends but serves reads if the log has a newer leader epoch", () 
 });
 
 function deferred<T>(): { promise: Promise<T>; resolve: (value: T) => void } {
-  let settleWith: (value: T) => void = () => undefined;
-  const promise = new Promise<T>((resolve) => {
-    settleWith = resolve;
-  });
+  const { promise, resolve: settleWith } = Promise.withResolvers<T>();
   return { promise, resolve: (value) => settleWith(value) };
 }

@@ -512,10 +512,8 @@ describe("replaceSegments", () => {
     const { log, disk } = await filled(10);
     // Pretend that compaction removed the batch at offset 1.
     const kept = Buffer.concat([0, 2, 3, 4, 5].map((i) => batchAt(disk, i)));
-    let release = (): void => undefined;
-    const until = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: until, resolve: release }: PromiseWithResolvers<void> =
+      Promise.withResolvers();
     const swapFiles = async (): Promise<string[]> => {
       await until;
       disk.put(file(0, ".log"), kept);

@@ -70,10 +70,8 @@ export class ScriptedDisk implements Disk {
 
   /** Blocks matching calls until the returned function is called. */
   hold(operation: Operation, pathEnd: string): () => void {
-    let release = (): void => undefined;
-    const until = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: until, resolve: release }: PromiseWithResolvers<void> =
+      Promise.withResolvers();
     const rule: Rule = { kind: "hold", until, matches: matching(operation, pathEnd) };
     this.#rules.push(rule);
     return () => {

@@ -1,5 +1,4 @@
 import { type Clock, SystemClock } from "../../../../base/clock.ts";
-import { getOrCreate } from "../../../../audit/checks/common/collections.ts";
 import type { Schema } from "../../../../timeline/run-events.ts";
 import type { RegistryClient } from "../common/registry-client.ts";
 import { type Fill, type SavedValues, withSaved } from "../common/request-step.ts";
@@ -123,5 +122,5 @@ export class Inputs {
   }
 
   readonly #timeMsOf = (id: string): number =>
-    getOrCreate(this.#timesMs, id, () => Math.floor(this.#clock.wallMs()));
+    this.#timesMs.getOrInsertComputed(id, () => Math.floor(this.#clock.wallMs()));
 }

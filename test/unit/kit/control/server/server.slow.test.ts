@@ -70,8 +70,7 @@ async function openConnection(port: number): Promise<Socket> {
 
 /** A response that stays pending until the test releases it. */
 function pendingResponse() {
-  let release!: (output: object) => void;
-  const promise = new Promise<object>((resolve) => (release = resolve));
+  const { promise, resolve: release } = Promise.withResolvers<object>();
   return { promise, release };
 }
 

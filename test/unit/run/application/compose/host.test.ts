@@ -90,8 +90,7 @@ test("a published port leads only the application to the server's relay", async 
     "",
     {},
   )) {
-    let onLine: (line: string) => void = ignore;
-    const greeting = new Promise<string>((resolve) => (onLine = resolve));
+    const { promise: greeting, resolve: onLine } = Promise.withResolvers<string>();
     const execution = local.adopt(spec).launch({ stdin: "ignore", onLine });
     onTestFinished(() => execution.close(0).then(ignore));
     const [server, seenPort] = (await greeting).split(" ");

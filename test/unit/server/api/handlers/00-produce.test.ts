@@ -423,10 +423,7 @@ describe("Produce with batches that must be recompressed", () => {
   async function leadWithBlockedCompression(): Promise<{ node: Node; resume: () => void }> {
     const node = await lead();
     await node.lead(GZIP);
-    let resume: () => void = () => undefined;
-    const gate = new Promise<void>((resolve) => {
-      resume = resolve;
-    });
+    const { promise: gate, resolve: resume }: PromiseWithResolvers<void> = Promise.withResolvers();
     const offload: Offload = {
       decompress: () => Promise.reject(new Error("unexpected decompression")),
       compress: async (type, bytes, level) => {
