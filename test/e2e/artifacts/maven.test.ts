@@ -8,7 +8,13 @@ import { artifact, type CommandOptions, UserWithoutNode } from "./user.ts";
 const { version } = JSON.parse(readFileSync("package.json", "utf8")) as { version: string };
 
 const TIMEOUT_MS = 600_000;
-const MAVEN_FLAGS = ["--batch-mode", "--no-transfer-progress", `-Drevision=${version}`];
+const MAVEN_FLAGS = [
+  "--batch-mode",
+  "--no-transfer-progress",
+  `-Drevision=${version}`,
+  // Maven warns if a mirror of Maven Central does not serve the optional list of its prefixes.
+  "-Daether.remoteRepositoryFilter.prefixes=false",
+];
 
 let user: UserWithoutNode;
 

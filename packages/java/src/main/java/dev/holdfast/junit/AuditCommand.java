@@ -22,7 +22,7 @@ final class AuditCommand {
         Engine.spawn(launcher, arguments, Map.of("HOLDFAST_CONTROL_URL", controlUrl.toString()));
     // A read from a pipe ignores interruption, so it runs on a thread of its own.
     var output = new FutureTask<>(() -> outputOf(process));
-    Daemon.start("holdfast-audit", output);
+    Thread.ofPlatform().daemon().name("holdfast-audit").start(output);
     try {
       return auditOf(process.waitFor(), output.get());
     } catch (InterruptedException error) {

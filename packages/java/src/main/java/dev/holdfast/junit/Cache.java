@@ -86,7 +86,7 @@ record Cache(Path directory) {
   private static void tryToRemove(Path tree) {
     try (Stream<Path> paths = Files.walk(tree)) {
       paths.sorted(Comparator.reverseOrder()).forEach(path -> path.toFile().delete());
-    } catch (IOException | UncheckedIOException ignored) {
+    } catch (IOException | UncheckedIOException _) {
       // The tree was renamed, or another JVM is removing it. What remains only takes disk space.
     }
   }

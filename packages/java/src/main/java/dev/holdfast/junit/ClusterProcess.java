@@ -8,12 +8,12 @@ import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 
 /**
  * A running {@code holdfast cluster up --temporary}. The cluster stops when its stdin ends. The
@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
  */
 record ClusterProcess(Process process, String bootstrapServers, URI controlUrl) {
   private static final Logger LOGGER = System.getLogger("dev.holdfast");
-  private static final long STOP_TIMEOUT_SECONDS = 60;
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(60);
 
   /** Returns when the cluster is healthy. The engine limits how long that may take. */
   static ClusterProcess start(Path launcher, List<String> options, Map<String, String> config) {
@@ -30,7 +30,7 @@ record ClusterProcess(Process process, String bootstrapServers, URI controlUrl) 
     Process process =
         Engine.spawn(launcher, arguments, Map.of("HOLDFAST_OVERRIDES", Json.format(config)));
     CompletableFuture<String> firstEvent = new CompletableFuture<>();
-    Daemon.start("holdfast-output", () -> drain(process, firstEvent));
+    Thread.ofPlatform().daemon().name("holdfast-output").start(() -> drain(process, firstEvent));
     try {
       Map<String, Object> ready = readyEventOf(firstEvent);
       Json.<List<String>>get(ready, "warnings").forEach(each -> LOGGER.log(Level.WARNING, each));
@@ -50,9 +50,9 @@ record ClusterProcess(Process process, String bootstrapServers, URI controlUrl) 
   private static void stop(Process process) {
     try {
       process.getOutputStream().close();
-      if (process.waitFor(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)) return;
+      if (process.waitFor(STOP_TIMEOUT)) return;
       LOGGER.log(Level.WARNING, "Killing a cluster that did not stop in time.");
-    } catch (InterruptedException error) {
+    } catch (InterruptedException _) {
       // Its stdin has ended, so the cluster stops whether or not this thread waits.
       Thread.currentThread().interrupt();
       return;

@@ -83,7 +83,7 @@ final class Engine {
   /** Returns the engine's directory in the cache. */
   Path unpackInto(Cache cache) {
     List<String> index = index();
-    String name = String.join("-", version, platform, index.get(0));
+    String name = String.join("-", version, platform, index.getFirst());
     return cache.ensure(name, directory -> copy(index.subList(1, index.size()), directory));
   }
 

@@ -204,9 +204,7 @@ public final class HoldfastCluster
     context.getStore(ExtensionContext.Namespace.create(HoldfastCluster.class)).put(lease, lease);
   }
 
-  /** JUnit closes a {@code CloseableResource} before 5.13, and an {@code AutoCloseable} since. */
-  @SuppressWarnings("deprecation")
-  private final class Lease implements ExtensionContext.Store.CloseableResource, AutoCloseable {
+  private final class Lease implements AutoCloseable {
     @Override
     public void close() {
       synchronized (HoldfastCluster.this) {

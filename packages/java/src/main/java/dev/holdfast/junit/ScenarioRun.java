@@ -12,7 +12,7 @@ record ScenarioRun(ClusterControl cluster, Future<Map<String, Object>> result) {
   static ScenarioRun start(ClusterControl cluster, Scenario scenario) {
     int id = Json.get(cluster.call("start-scenario", scenario.input()), "id");
     var result = new FutureTask<>(() -> cluster.call("wait-for-scenario", Map.of("id", id)));
-    Daemon.start("holdfast-scenario", result);
+    Thread.ofPlatform().daemon().name("holdfast-scenario").start(result);
     return new ScenarioRun(cluster, result);
   }
 

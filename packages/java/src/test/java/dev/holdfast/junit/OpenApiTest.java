@@ -4,11 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.networknt.schema.InputFormat;
-import com.networknt.schema.JsonSchemaFactory;
-import com.networknt.schema.SpecVersion.VersionFlag;
+import com.networknt.schema.SchemaRegistry;
+import com.networknt.schema.SpecificationVersion;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -27,6 +25,8 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.function.Executable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Checks the package against the engine's OpenAPI document. Reflection finds every operation and
@@ -50,7 +50,7 @@ class OpenApiTest {
   }
 
   @Test
-  void enumsMatchTheDocument() throws IOException {
+  void enumsMatchTheDocument() {
     JsonNode api = parse(document);
     JsonNode error = api.at("/components/responses/Error" + SCHEMA + "/properties");
     assertTrue(error.has("message"));
@@ -86,8 +86,9 @@ class OpenApiTest {
   private static Map<String, Object> respond(JsonNode api, String operation, Map<String, ?> input) {
     JsonNode schema = inputOf(api, operation);
     assertTrue(schema.isObject(), "There is no operation " + operation);
-    var validator = JsonSchemaFactory.getInstance(VersionFlag.V202012).getSchema(schema);
-    assertEquals(Set.of(), validator.validate(Json.format(input), InputFormat.JSON), operation);
+    var validator =
+        SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12).getSchema(schema);
+    assertEquals(List.of(), validator.validate(Json.format(input), InputFormat.JSON), operation);
     return (Map<String, Object>) exampleOf(outputOf(api, operation));
   }
 
@@ -95,11 +96,11 @@ class OpenApiTest {
     if (schema.has("oneOf")) return exampleOf(schema.at("/oneOf/0"));
     if (schema.has("anyOf")) return exampleOf(schema.at("/anyOf/0"));
     JsonNode type = schema.path("type");
-    return switch ((type.isArray() ? type.get(0) : type).asText()) {
+    return switch ((type.isArray() ? type.get(0) : type).asString()) {
       case "object" -> {
         Map<String, Object> object = new HashMap<>();
         for (JsonNode name : schema.path("required")) {
-          object.put(name.asText(), exampleOf(schema.path("properties").path(name.asText())));
+          object.put(name.asString(), exampleOf(schema.path("properties").path(name.asString())));
         }
         yield object;
       }
@@ -176,7 +177,7 @@ class OpenApiTest {
     return api.at("/paths/~1v1~1" + operation + "/post/responses/200" + SCHEMA);
   }
 
-  private static JsonNode parse(String json) throws IOException {
+  private static JsonNode parse(String json) {
     return new ObjectMapper().readTree(json);
   }
 }
