@@ -8,15 +8,16 @@
     <outputDirectory>lib</outputDirectory>
   </properties>
   <dependencies>
-    <dependency>
-      <groupId>org.apache.kafka</groupId>
-      <artifactId>kafka-clients</artifactId>
-      <version>4.3.1</version>
-    </dependency>
+    <!-- First, so that Maven chooses its slf4j-api over the older one of Kafka. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-clients</artifactId>
+      <version>4.4.0</version>
     </dependency>
   </dependencies>
   <build>

@@ -4,4 +4,4 @@
 set -euo pipefail
 target=${1:-$PWD/software}
 mvn -B -q -f "$(dirname "$0")/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$target/libs"
-javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$target/libs/*" -d "$target/classes" ./*.java
+javac -J-XX:TieredStopAtLevel=1 -cp "$target/libs/*" -d "$target/classes" ./*.java
