@@ -39,7 +39,7 @@ export async function install(isControl: boolean): Promise<Installation> {
   const jars = join(jarFolder, "*");
   const sources = readdirSync(SOURCES).map((name) => join(SOURCES, name));
   const classes = cached("adapter", [POM, ...sources], (folder) => {
-    run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", jars, "-d", folder, ...sources);
+    run("javac", "-J-XX:TieredStopAtLevel=1", "-cp", jars, "-d", folder, ...sources);
     run("java", "-cp", `${folder}:${jars}`, "holdfast.Patcher", folder, join(folder, "servers"));
   });
   const classPath = [...(isControl ? [] : [join(classes, "servers")]), classes, RESOURCES, jars];
