@@ -30,7 +30,8 @@ install_software() {
     ln -s "$LIBS" "$target/libs"
   fi
   if compgen -G '*.java' >/dev/null; then
-    javac -J-XX:TieredStopAtLevel=1 -parameters -cp "$target/libs/*" -d "$target/classes" ./*.java
+    # The pinned releases of some frameworks cannot read newer class files, and Micronaut needs its annotation processor.
+    javac -J-XX:TieredStopAtLevel=1 --release 17 -proc:full -parameters -cp "$target/libs/*" -d "$target/classes" ./*.java
   fi
 }
 
