@@ -36,7 +36,7 @@ func clusterScenario(w world) facts {
 
 func topicsScenario(w world) facts {
 	found := facts{}
-	settings := map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}
+	settings := map[string]*string{"cleanup.policy": new("compact")}
 	listed := func() map[string]int {
 		partitions := map[string]int{}
 		for _, topic := range must(w.admin.ListTopics(w.context)).Sorted() {
@@ -133,7 +133,7 @@ func configsScenario(w world) facts {
 		return errors
 	}
 	set := func(operation kadm.IncrementalOp, key, value string) []kadm.AlterConfig {
-		return []kadm.AlterConfig{{Op: operation, Name: key, Value: kadm.StringPtr(value)}}
+		return []kadm.AlterConfig{{Op: operation, Name: key, Value: new(value)}}
 	}
 
 	found["before"] = described()
