@@ -37,9 +37,6 @@ updates:
       maven: { update-types: [minor, patch] }
     ignore:
       - dependency-name: "dev.holdfast:*"
-      # The extension is compiled against JUnit 5, so that it works with 5 and 6.
-      - dependency-name: org.junit.jupiter:junit-jupiter-api
-        update-types: ["version-update:semver-major"]
 
   - package-ecosystem: gomod
     directories: [/examples/*]
