@@ -5,8 +5,8 @@
 //   dist/console  the web console's pages, which run in a browser
 //
 // The packages in EXTERNAL_PACKAGES are loaded from node_modules. Every other package is bundled, in the version of
-// our lock file. npm ignores the lock file and the `overrides` of a dependency, so only bundling protects users from a
-// transitive dependency that drops Node 26. The licenses go to dist/bin/THIRD-PARTY-NOTICES.txt, with the text in
+// our lock file. npm ignores the lock file of a dependency, so only bundling protects users from a change in a
+// transitive dependency. The licenses go to dist/bin/THIRD-PARTY-NOTICES.txt, with the text in
 // scripts/licenses for a package that lacks its own.
 //
 // Tests start and kill brokers often, so a broker should serve its first request within 400 ms. Loading its hundreds of
@@ -118,8 +118,6 @@ function bundleForwarder() {
     entryPoints: ["src/run/application/compose/forwarder-main.ts"],
     outfile: "dist/bin/forwarder.cjs",
     format: "iife",
-    // It runs on the Node of the container's image, which the user may choose (see HOLDFAST_FORWARDER_IMAGE).
-    target: "node20",
   });
 }
 

@@ -72,7 +72,7 @@ export class Forwarder {
       signal.throwIfAborted();
       throw new ClusterError(
         "START_FAILED",
-        `Cannot start the container that connects the project to Holdfast from the image ${image} (${reason}). Pull that image, or set ${IMAGE_VARIABLE} to one that has Node.js 20 or later.`,
+        `Cannot start the container that connects the project to Holdfast from the image ${image} (${reason}). Pull that image, or set ${IMAGE_VARIABLE} to one that has Node.js 26 or later.`,
       );
     };
     // With the project's label, `docker compose down --remove-orphans` in a reset command might remove it.
