@@ -9,7 +9,7 @@
 //
 // The image and read-only installations thus run without a cache. NODE_COMPILE_CACHE=DIRECTORY chooses another place,
 // also for them, and NODE_DISABLE_COMPILE_CACHE=1 turns the cache off. The cache holds only the top level of each
-// file, and saves about a sixth of a start's CPU time on Node 24.
+// file, and saves about a sixth of a start's CPU time (measured on Node 24).
 
 const { mkdirSync, statSync } = require("node:fs");
 const { enableCompileCache } = require("node:module");

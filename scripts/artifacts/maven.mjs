@@ -115,7 +115,7 @@ async function runTool(command, args, cwd) {
       throw new BuildError(`${command} failed:\n${error.stdout}${error.stderr}`);
     }
     throw new BuildError(
-      `The Maven artifact needs Maven and JDK 25 or later, but ${command} is missing; install them, ` +
+      `The Maven artifact needs Maven 3.10 and JDK 25 or later, but ${command} is missing; install them, ` +
         "or name only the other artifacts, as in `npm run artifacts -- archive`.",
     );
   }

@@ -33,7 +33,7 @@ export async function inWorkspace<T>(
   const directory = process.cwd();
   const env = { ...process.env };
   try {
-    // On Node 24, child processes do not inherit from an object that replaces process.env.
+    // Child processes do not inherit from an object that replaces process.env.
     Object.assign(process.env, await prepare(variant, folder, (each) => cleanups.push(each)));
     process.chdir(folder);
     return await task(optionsOf(readRunFile(DEFAULT_FILE)));

@@ -22,9 +22,9 @@ if [ ! -f "$LIBS/.done" ]; then
   touch "$LIBS/.done"
 fi
 
-if [ ! -x "$PY" ]; then
+if [ "$("$PY" --version 2>/dev/null)" != "$(python3 --version)" ]; then
   python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
-  python3 -m venv "$CACHE/venv"
+  python3 -m venv --clear "$CACHE/venv"
 fi
 "$PY" -m pip install -q --disable-pip-version-check confluent-kafka==2.16.2
 

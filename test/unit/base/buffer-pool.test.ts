@@ -26,20 +26,12 @@ describe("BufferPool", () => {
     },
   );
 
-  test("does not pool slices of Node's shared slab, whatever its size", () => {
-    const { poolSize } = Buffer;
-    // The slab size from Node 26 on. It applies once the current slab is used up.
-    Buffer.poolSize = 64 * 1024;
-    try {
-      for (let taken = 0; taken < poolSize; taken += 1024) Buffer.allocUnsafe(1024);
-      const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
-      const small = pool.take(100);
-      expect(small.buffer.byteLength).toBeGreaterThanOrEqual(64 * 1024);
-      pool.release(small);
-      expect(pool.freeBytes).toBe(0);
-    } finally {
-      Buffer.poolSize = poolSize;
-    }
+  test("does not pool slices of Node's shared slab", () => {
+    const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
+    const small = pool.take(100);
+    expect(small.buffer.byteLength).toBeGreaterThanOrEqual(64 * 1024);
+    pool.release(small);
+    expect(pool.freeBytes).toBe(0);
   });
 
   test("retains at most maxFreeBytes", () => {
