@@ -73,6 +73,8 @@ function javaArguments(className: string, args: readonly string[], heapMiB = 128
     // Many short JVMs run in parallel, so use a small heap, the C1 compiler only and the serial
     // collector.
     ...[`-Xmx${heapMiB}m`, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"],
+    // Kafka's jars load native codecs and use Unsafe. Without these flags, the JVM warns on the tool's stderr.
+    ...["--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"],
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
     ...["-cp", KAFKA_LIBRARIES, className, ...args],
   ];

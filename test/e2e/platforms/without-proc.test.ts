@@ -88,7 +88,9 @@ describe.skipIf(skipReason !== null)("without /proc", () => {
     folder,
   }) => {
     const script = resolve("test/e2e/platforms/power-loss.mjs");
-    const program = startNode(folder, longDirectoryIn(folder), [script]);
+    // kafkajs 2.2.4 provokes this warning.
+    const args = ["--disable-warning=TimeoutNegativeWarning", script];
+    const program = startNode(folder, longDirectoryIn(folder), args);
     await program.exited;
     expect(program.output).toBe(
       "after kill: durable 1, unsynced 1\nafter powerOff: durable 2, unsynced 1\n",
