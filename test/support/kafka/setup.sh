@@ -13,8 +13,10 @@ flock 9
 
 # Optional: the tests that need kcat are skipped without it.
 command -v kcat >/dev/null || apt_install kcat || true
-command -v javac >/dev/null || apt_install default-jdk-headless
-command -v mvn >/dev/null || apt_install maven
+if ! { javac --release 25 --version && command -v mvn; } &>/dev/null; then
+  echo "The tests need JDK 25 and Maven 3.10 on the PATH. Install them yourself: Debian 12's are too old." >&2
+  exit 1
+fi
 
 if [ ! -f "$LIBS/.done" ]; then
   mvn -B -q -f "$here/pom.xml" dependency:copy-dependencies \
