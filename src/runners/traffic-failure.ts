@@ -97,7 +97,8 @@ function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
   }
   if (hasParts === true) {
     const hint =
-      "Compare their records in the topic with their rows, to see whether the producer or the consumer has dropped one.";
+      "Compare their records in the topic with their rows, to see whether the producer or the consumer has dropped one. " +
+      "Unless you pass recordsPerSend to keepSending(), it is the number of rows that the first ids have.";
     return {
       ids,
       fate: `stored in topic ${topic}, but with fewer rows in ${sinkName} than recordsPerSend`,

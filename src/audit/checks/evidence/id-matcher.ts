@@ -1,10 +1,8 @@
 import type { Decoder } from "../../codecs/decoder.ts";
 import type { IdAt } from "../../../timeline/run-events.ts";
+import { BINARY } from "../inputs/tokens.ts";
 import { fedIdsIn } from "./fed-ids.ts";
 import { locationsOf, parseIdLocation } from "./id-location.ts";
-
-/** Matches a sign of binary data: a control character other than a tab or line break, or U+FFFD, which replaces invalid UTF-8. */
-const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
 
 /** A line, or the fields of a record or request, such as its key, its value and the values of its headers. */
 export type Content = string | readonly (string | Buffer | null)[];

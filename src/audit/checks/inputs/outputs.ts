@@ -5,6 +5,25 @@ import type {
 } from "../../../timeline/run-events.ts";
 import { TIMES } from "../common/times.ts";
 
+/** The min and max number of different outputs per input. The number is learned only if they are equal. */
+export interface CountRange {
+  readonly minCount: number;
+  readonly maxCount: number;
+}
+
+/**
+ * The rule by which a run and a traffic learn the number of outputs per input. `settled` has the counts of early inputs whose outputs
+ * are all there. An input in `others` may have fewer, because the rest may be in flight, but not more. Null without a settled input.
+ */
+export function countRangeOf(
+  settled: readonly number[],
+  others: readonly number[],
+): CountRange | null {
+  if (settled.length === 0) return null;
+  const counts = new Set(settled);
+  return { minCount: Math.min(...counts), maxCount: Math.max(...counts, ...new Set(others)) };
+}
+
 /** Counts the distinct outputs of each input, by their digests. An identical output is a duplicate, and does not count. */
 export class OutputCounter {
   readonly #firstDigests: (number | null)[] = [];
@@ -44,7 +63,7 @@ export class SinkOutputs implements SinkDescription {
    */
   shape: number | null = null;
   /** The min and max number of different outputs of an input in the baseline, if they differ and the user has described neither. */
-  unevenCounts: { readonly minCount: number; readonly maxCount: number } | null = null;
+  unevenCounts: CountRange | null = null;
   /** The number of outputs, including duplicates. */
   arrivalCount = 0;
   /** When a poll last found more outputs than any before. */
@@ -125,18 +144,14 @@ export class SinkOutputs implements SinkDescription {
     }
   }
 
-  /**
-   * Sets `shape` at the end of the baseline if all inputs have the same number of outputs, and otherwise `unevenCounts`. A
-   * recent input may have fewer, because the rest may be in flight.
-   */
+  /** Sets `shape` at the end of the baseline if all inputs have the same number of outputs, and otherwise `unevenCounts`. */
   learnShape(): void {
-    const counts = new Set(this.settledInputs.map((input) => this.seenCount(input)));
+    const settled = this.settledInputs.map((input) => this.seenCount(input));
+    const range = countRangeOf(settled, this.#seenCounts);
     this.#firstSeenMs = null;
-    if (this.outputsPerInput !== undefined || counts.size === 0) return;
-    const minCount = Math.min(...counts);
-    const maxCount = Math.max(...new Set(this.#seenCounts));
-    if (minCount === maxCount) this.shape = maxCount;
-    else this.unevenCounts = { minCount, maxCount };
+    if (this.outputsPerInput !== undefined || range === null) return;
+    if (range.minCount === range.maxCount) this.shape = range.maxCount;
+    else this.unevenCounts = range;
   }
 
   #see(input: number, count: number): void {

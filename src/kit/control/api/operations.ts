@@ -412,6 +412,7 @@ const TABLE = {
           ids: z.array(z.string()),
           checksum: z.int(),
           text: z.string().optional(),
+          content: z.string().optional(),
         }),
       ),
       next: position.nullable(),

@@ -5,6 +5,7 @@ import type { WaitOptions } from "../api/types.ts";
 import { compare, type Comparison, type Sends, tallyOf } from "./comparison.ts";
 import { ConsumerWatch } from "./consumer-watch.ts";
 import type { IdTally } from "./id-tally.ts";
+import { RowCount } from "./row-count.ts";
 import { SINK_TIMEOUT_MS, waitForSink } from "./sink-wait.ts";
 import { functionSink, type Sink, type SinkFunction, topicSink } from "./sinks.ts";
 import type { TrafficCluster, TrafficTopic } from "./traffic-topic.ts";
@@ -47,8 +48,8 @@ export class Comparer {
     this.#sinkOption = sink;
     this.#sink = this.#sinkOf(sink ?? name);
     this.#watch = isOwnTopic ? null : new ConsumerWatch(name, () => cluster.readGroups(name));
-    // A consumer's rows often differ only in a serial key or a time.
-    this.#sends = isOwnTopic ? sends : { ...sends, recordsPerSend: sends.recordsPerSend ?? 1 };
+    const isKnown = isOwnTopic || sends.recordsPerSend !== undefined;
+    this.#sends = isKnown ? sends : { ...sends, rowCount: new RowCount() };
   }
 
   async watchConsumers(): Promise<void> {
@@ -65,7 +66,7 @@ export class Comparer {
       sinkName: this.#sink.name,
       sinkTopic: typeof this.#sinkOption === "string" ? this.#sinkOption : null,
       groups: this.#watch.groups,
-      hasParts: this.#sends.recordsPerSend !== 1,
+      hasParts: (this.#sends.rowCount?.requiredCount ?? this.#sends.recordsPerSend) !== 1,
       readTopic: () => this.#readTopic(options),
     };
   }

@@ -4,6 +4,7 @@ import type { IdRecord, Position } from "../../../client/topic-read.ts";
 import type { WaitOptions } from "../api/types.ts";
 import { checkCount } from "./arguments.ts";
 import { distinctOf, IdTally } from "./id-tally.ts";
+import type { RowCount } from "./row-count.ts";
 import type { Sink } from "./sinks.ts";
 
 /** The sends of a traffic that has stopped. */
@@ -11,8 +12,10 @@ export interface Sends {
   /** The ids of all sends, numbered from 0. */
   readonly indexes: ReadonlyMap<string, number>;
   readonly acknowledged: readonly string[];
-  /** Undefined if the sink must not have an id in records that differ. */
+  /** Without this and `rowCount`, the sink must not have an id in records that differ. */
   readonly recordsPerSend: number | ((id: string) => number) | undefined;
+  /** Set in place of `recordsPerSend` if consumers write the sink. */
+  readonly rowCount?: RowCount;
 }
 
 export interface Comparison {
@@ -44,7 +47,7 @@ export async function compare(
   options: WaitOptions,
   isNew?: (position: Position) => boolean,
 ): Promise<Comparison> {
-  const { indexes, acknowledged, recordsPerSend } = sends;
+  const { indexes, acknowledged, rowCount } = sends;
   const { tally, withoutId } = await tallyOf(sink, sends, options, isNew);
   if (tally.ranges.size === 0 && withoutId !== null) {
     throw new ClusterError(
@@ -54,6 +57,7 @@ export async function compare(
         "record's key, its value or a header, or in a column that the sink returns. It must not be hashed or encoded.",
     );
   }
+  const recordsPerSend = sends.recordsPerSend ?? (await learnedCountOf(sink, tally, sends));
   const incomplete = new Set<string>();
   const duplicated: string[] = [];
   for (const id of indexes.keys()) {
@@ -63,10 +67,29 @@ export async function compare(
     if (recordsPerSend === undefined && distinct.length > 1)
       throw await recordsDiffer(sink, id, distinct);
     const expectedCount = copies.length === 0 ? 1 : expectedCountOf(id, recordsPerSend);
-    if (distinct.length < expectedCount) incomplete.add(id);
+    if (distinct.length < (rowCount?.requiredCount ?? expectedCount)) incomplete.add(id);
     if (copies.length > Math.min(distinct.length, expectedCount)) duplicated.push(id);
   }
   return { lost: acknowledged.filter((id) => incomplete.has(id)), duplicated };
+}
+
+/** Returns the number of rows beyond which an id is duplicated, if it is to be learned. Rejects if it varies. */
+async function learnedCountOf(
+  sink: Sink,
+  tally: IdTally,
+  { acknowledged, rowCount }: Sends,
+): Promise<number | undefined> {
+  if (rowCount === undefined) return undefined;
+  const ids = acknowledged.filter((id) => tally.copiesOf(id).length > 0);
+  const { minCount = 1, maxCount = 1 } = (await rowCount.learn(sink, tally, ids)) ?? {};
+  // While an id has no row at all, the sink is still filling, or has a loss whatever the number is.
+  if (minCount === maxCount || ids.length < acknowledged.length) return maxCount;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `The loss of a row could go unnoticed, because some ids have ${maxCount} different rows in ${sink.name} and others only ${minCount}. ` +
+      `Pass recordsPerSend to keepSending(): the number of rows that each id must have, such as ${maxCount}, or a function of the id. ` +
+      "Pass 1 only if the rows of an id are attempts to write the same row.",
+  );
 }
 
 function expectedCountOf(id: string, recordsPerSend: Sends["recordsPerSend"] = 1): number {

@@ -22,6 +22,8 @@ export interface Sink {
   readonly read: (visit: (record: IdRecord) => void, options: WaitOptions) => Promise<void>;
   /** Names a record or row of the last reading, and shows its start. */
   readonly describe: (position: Position) => Promise<string>;
+  /** Returns the whole text of such a record or row, or undefined if it is too large or gone. */
+  readonly contentOf: (position: Position) => Promise<string | undefined>;
 }
 
 const MIN_READ_MS = 1_000;
@@ -40,6 +42,8 @@ export function topicSink(readIds: ReadIds, topic: string): Sink {
       const { records } = await readIds(topic, { partition, offset }, {});
       return `offset ${offset} of partition ${partition}: ${records[0]?.text ?? "removed since"}`;
     },
+    contentOf: async ({ partition, offset }) =>
+      (await readIds(topic, { partition, offset }, {})).records[0]?.content,
   };
 }
 
@@ -60,6 +64,7 @@ export function functionSink(readRows: SinkFunction, closed: AbortSignal): Sink 
     },
     describe: ({ offset }) =>
       Promise.resolve(inspect(rows[offset]?.toString(), { maxStringLength: 200 })),
+    contentOf: ({ offset }) => Promise.resolve(rows[offset]?.toString()),
   };
 }
 

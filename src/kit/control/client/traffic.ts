@@ -29,7 +29,8 @@ export interface TrafficOptions {
    * record, or it counts as another one, and can hide a loss. The function may also get the id of a failed send.
    *
    * Without this option, a send writes one record, and {@link Traffic.stop} rejects if the topic has an id in records that differ.
-   * With a consumer's `sink`, it is the number of rows there, and further rows are duplicates even if they differ.
+   * With a consumer's `sink`, it is the number of rows there, and further rows are duplicates even if they differ. The default
+   * is then the number that the first ids have, and {@link Traffic.stop} rejects if that varies.
    */
   readonly recordsPerSend?: number | ((id: string) => number) | undefined;
   /**

@@ -17,6 +17,7 @@ expect.extend({ toHaveNoDataLoss });
 async function sendAndConsume(
   options: TrafficOptions = {},
   overrides: Partial<TrafficCluster> = {},
+  count = 10,
 ) {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   Reflect.deleteProperty(setTimeout, "clock"); // By this property, a traffic recognizes fake timers.
@@ -40,12 +41,12 @@ async function sendAndConsume(
   let isFull = false;
   const send = (id: string) => {
     if (isFull) return Promise.reject(new Error("The test has enough ids."));
-    isFull = ids.push(id) === 10;
+    isFull = ids.push(id) === count;
     return Promise.resolve(state.topic.push(id));
   };
   const all = { sink: () => state.rows, ratePerSecond: 100, ...options };
   const { traffic, close } = start(send, state.topic, all, { readGroups, ...overrides });
-  while (ids.length < 10) await vi.advanceTimersByTimeAsync(10);
+  while (ids.length < count) await vi.advanceTimersByTimeAsync(10);
   state.rows = [...ids];
   state.committed = ids.length;
   return { traffic, close, state, ids };
@@ -101,6 +102,102 @@ describe("a row", () => {
     ]);
     expect(await settled(traffic.stop())).toMatchObject({ lost: [ids[1]], duplicated: [ids[1]] });
   });
+});
+
+describe("the number of rows for each send", () => {
+  type RowsOf = (id: string, at: number) => object[];
+  const SHORT = { timeoutMs: 500 };
+  const debit = (order: string) => ({ order, leg: "debit" });
+  const credit = (order: string) => ({ order, leg: "credit" });
+
+  /** Sends 30 ids. Each row gets a serial key and a time, and the sink is a function or a topic. */
+  async function consume(rowsOf: RowsOf, sink?: "ledger") {
+    const readIds: TrafficCluster["readIds"] = (topic, { offset }) => {
+      const stored = topic === sink ? state.rows.map((row) => JSON.stringify(row)) : state.topic;
+      return Promise.resolve(pageOf(stored, offset));
+    };
+    const { traffic, state, ids } = await sendAndConsume(sink && { sink }, { readIds }, 30);
+    state.rows = ids.flatMap((id, at) =>
+      rowsOf(id, at).map((row, n) => ({ key: 3 * at + n, time: new Date(n * 9e7), ...row })),
+    );
+    return { traffic, ids };
+  }
+
+  test.for<[string, (id: string, at: number) => [object, object], "ledger"?]>([
+    ["a word", (id) => [debit(id), credit(id)]],
+    ["a word, in a topic", (id) => [debit(id), credit(id)], "ledger"],
+    [
+      "a line's number",
+      (id) => [
+        { id, line: 1 },
+        { id, line: 2 },
+      ],
+    ],
+    [
+      "a sign",
+      (id, at) => [
+        { id, sum: 100 + at },
+        { id, sum: -100 - at },
+      ],
+    ],
+  ])("is that of the first ids, whose rows differ in %s", async ([, pairOf, sink]) => {
+    const { traffic, ids } = await consume(
+      (id, at) => pairOf(id, at).slice(0, at < 15 ? 2 : 1),
+      sink,
+    );
+    expect(await settled(traffic.stop(SHORT))).toMatchObject({
+      lost: ids.slice(15),
+      duplicated: [],
+    });
+    await expect(settled(expect(traffic).toHaveNoDataLoss(SHORT)!)).rejects.toThrow(
+      "recordsPerSend",
+    );
+  });
+
+  test("is that of the first and the last ids, however their rows differ", async () => {
+    const { traffic, ids } = await consume((id, at) => (at === 15 ? [{ id }] : [{ id }, { id }]));
+    expect((await settled(traffic.stop(SHORT))).lost).toEqual([ids[15]]);
+  });
+
+  test.for<[string, (at: number) => boolean]>([
+    ["one of the first ids lacks a row", (at) => at === 2],
+    ["all the first ids lack a row", (at) => at < 15],
+  ])("is not rounded down if %s", async ([, lacksCredit]) => {
+    const { traffic } = await consume((id, at) =>
+      lacksCredit(at) ? [debit(id)] : [debit(id), credit(id)],
+    );
+    await expect(settled(traffic.stop())).rejects.toMatchObject(
+      failure(
+        "INVALID_ARGUMENT",
+        "2 different rows in the sink and others only 1. Pass recordsPerSend",
+      ),
+    );
+  });
+
+  test("does not vary while the sink is still filling", async () => {
+    const { traffic, state, ids } = await sendAndConsume();
+    const rows = ids.flatMap((id) => [debit(id), credit(id)]);
+    state.rows = rows.slice(0, 3);
+    expect(await settled(traffic.stop(), { 5000: () => (state.rows = rows) })).toMatchObject(CLEAN);
+  });
+
+  test.for<[number, "ledger"?]>([[3], [15], [15, "ledger"], [30]])(
+    "stays 1 if the first %d ids are redelivered, to another host",
+    async ([count, sink]) => {
+      const attemptsOf: RowsOf = (id) => [
+        { id, host: "alpha", attempt: 1 },
+        { id, host: "beta", attempt: 2 },
+      ];
+      const { traffic, ids } = await consume(
+        (id, at) => attemptsOf(id, at).slice(0, at < count ? 2 : 1),
+        sink,
+      );
+      expect(await settled(traffic.stop())).toMatchObject({
+        lost: [],
+        duplicated: ids.slice(0, count),
+      });
+    },
+  );
 });
 
 describe("an id that the sink lacks", () => {

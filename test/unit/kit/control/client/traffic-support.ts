@@ -53,6 +53,7 @@ export function pageOf(stored: readonly Stored[], from: number): IdPage {
       partition: 0,
       offset: from + index,
       text: inspect({ key, value }, { breakLength: Infinity }),
+      content: fields.join("\n"),
       ...findIds(fields),
     };
   });
