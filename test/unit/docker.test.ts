@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { overridesOf, resolveOverrides } from "../../src/kit/targets/nodes/node-config.ts";
@@ -158,3 +158,24 @@ function behaviorOf(config: BrokerConfig): object {
     Object.entries(config).filter(([key]) => keys.has(key) && !PLACEMENT.test(key)),
   );
 }
+
+test("the pages and files that users copy publish ports only on 127.0.0.1", () => {
+  const patterns = [
+    "*.md",
+    "{charts,config,docker,docs,examples,packages}/**/*.{md,y*ml,properties,sh}",
+  ];
+  const files = globSync(patterns, { exclude: ["**/node_modules", "**/.venv"] });
+  const published = files.flatMap((path) => {
+    const text = readFileSync(path, "utf8");
+    const flags = text.matchAll(/(?<!mkdir|unzip)\s(?:-p|--publish)[ =]"?([\d$][^\s`]*)/g);
+    // Kubernetes has `ports` too, whose items are maps.
+    const lists = text.matchAll(/\bports:(?: *\[(.*)\]|((?:\n *- .*)+))/g);
+    const items = [...lists].flatMap(([, inline, block]) => [
+      ...(inline ?? block!).matchAll(/(?:^|- |, )["']?([\d$][^\s,"']*)/g),
+    ]);
+    return [...flags, ...items].map(([, port]) => `${path}: ${port}`);
+  });
+  expect(published).toContain("docs/broker/docker.md: 127.0.0.1:9090:9090");
+  expect(published).toContain("docker/compose.yaml: 127.0.0.1:9092:9092");
+  expect(published.filter((each) => !each.includes(": 127.0.0.1:"))).toEqual([]);
+});
