@@ -19,7 +19,8 @@ while [ $# -gt 0 ]; do
     -c | --config) file=$1 && shift ;;
     -s | --security*) shift ;; # It selects a listener only among those that ZooKeeper lists.
     -z | --zookeeper*) fail "Holdfast runs only in KRaft mode, like Kafka 4. Use -b HOST:PORT." ;;
-    "" | *[!0-9]*) fail "Unknown argument \"$option\". $usage" ;;
+    --*) fail "Unknown option $option. $usage" ;;
+    "" | *[!0-9]*) fail "Unknown argument. $usage" ;; # It may be a password.
     *) numbers="$numbers $option" ;;
   esac
 done

@@ -34,7 +34,8 @@ parse_format_arguments() {
       -N | --no-initial-controllers) ;; # As in Kafka, the node then finds the quorum through its config.
       -I | --initial-controllers) fail "Holdfast does not support $option. List the controllers in controller.quorum.voters instead." ;;
       -r | --release-version | -f | --feature) fail "Holdfast does not support $option. Remove it: a cluster starts with its latest features." ;;
-      *) fail "Unknown option ${option%%=*}. $USAGE" ;;
+      --*) fail "Unknown option $option. $USAGE" ;;
+      *) fail "Unknown argument. $USAGE" ;; # It may be a password.
     esac
   done
   [ -n "$cluster_id" ] || fail "format needs --cluster-id. Generate one with: kafka-storage random-uuid"

@@ -20,10 +20,22 @@ export async function runCommandLine(program: Command, args: readonly string[]):
     } else if (error.exitCode !== 0) {
       // Commander has already printed its message, unless the output is JSON.
       process.exitCode = EXIT_CODES.usage;
-      const message = error.message.replace(/^error: /, "");
+      const message = withoutValues(error.message).replace(/^error: /, "");
       if (isJson) reportError({ code: "INVALID_ARGUMENT", message }, isJson);
     }
   }
+}
+
+/** Removes from commander's message the words that it has not understood, because one may be a password or a token. */
+function withoutValues(message: string): string {
+  return message
+    .replace(/^(error: unknown option '(?:--[\w-]*|-.)).*'/su, "$1'")
+    .replace(/^(error: unknown command) '.*'/s, "$1")
+    .replace(/^(error: too many arguments.*? but got \d+): .*\./s, "$1.")
+    .replace(
+      /^error: command-argument value '.*' is (invalid for argument)/s,
+      "error: a value is $1",
+    );
 }
 
 function reportError(error: ClusterErrorBody, isJson: boolean): void {
@@ -40,7 +52,11 @@ function configure(command: Command, isJson: boolean): void {
     // The list of commands is easier to scan without "[options]" after most names.
     subcommandTerm: (subcommand) => new Help().subcommandTerm(subcommand).replace(" [options]", ""),
   });
-  if (isJson) command.configureOutput({ outputError: () => undefined });
+  command.configureOutput({
+    outputError(text, write) {
+      if (!isJson) write(withoutValues(text));
+    },
+  });
   if (command.commands.length > 0) command.helpCommand("help [command]", "Show a command's help");
   for (const subcommand of command.commands) configure(subcommand, isJson);
 }

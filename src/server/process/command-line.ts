@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
@@ -68,13 +69,16 @@ export function readCommandLine(
     });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    return usageError(error.message.split(". To specify")[0] ?? error.message);
+    // No usage error repeats a value, because it may be a password.
+    return usageError(error.message.replace(/^(Unknown option '(?:--[\w-]*|-.)).*/su, "$1'"));
   }
   const { values, positionals } = parsed;
   const text = informationalOutput(values, positionals);
   if (text !== null) return { kind: "exit", code: EXIT_CODES.clean, text };
   if (positionals.length > 1)
-    return usageError(`expected at most one properties file, but got: ${positionals.join(" ")}`);
+    return usageError(`expected at most one properties file, but got ${positionals.length}`);
+  if (positionals.some((path) => path.includes("=") && !existsSync(path)))
+    return usageError("expected a properties file; to set a config, use --override KEY=VALUE");
   const overrides = Object.entries(overridesFromEnvironment(environment))
     .map(([key, value]) => `${key}=${value}`)
     .concat(values.override ?? [])
@@ -117,7 +121,7 @@ function load(path: string | undefined, own: readonly Setting[]): CommandLine {
 
 function overrideOf(text: string): Setting | string {
   const equals = text.indexOf("=");
-  if (equals <= 0) return `--override ${text}: must be KEY=VALUE`;
+  if (equals <= 0) return "the value of --override must be KEY=VALUE";
   return {
     key: text.slice(0, equals).trim(),
     value: text.slice(equals + 1).trim(),
