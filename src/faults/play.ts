@@ -1,5 +1,7 @@
 import { delay, SystemClock } from "../base/clock.ts";
 import { randomBelow, SeededRandom } from "../base/random.ts";
+import { ClusterError } from "../client/errors.ts";
+import { nameOf } from "../client/topic-problems.ts";
 import { DEFAULT_TIMEOUT_MS } from "../client/wait.ts";
 import {
   crashApplication,
@@ -12,14 +14,14 @@ import { describing } from "./steps/held-output.ts";
 import type { ExpiryFaultKind } from "./model/faults.ts";
 import { partitionOf } from "./steps/steps.ts";
 import type { StepContext } from "./step-context.ts";
-import type { HeldRequest, SessionSteps } from "./model/fault-target.ts";
+import { type HeldRequest, type SessionSteps, TRIGGER_APIS } from "./model/fault-target.ts";
 import { expectWriteError } from "./write-error.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./model/types.ts";
 
 /** Beyond the common time limit of 30 seconds, and the retries of most libraries that count them. */
 export const DEFAULT_OUTAGE_MS = 35_000;
-/** How long a node stays down if the caller does not watch the application's requests. */
-const UNWATCHED_DOWNTIME_MS = 10_000;
+/** How long the client of a test gets to reach a successor. A run has its recovery timeout, whose default is at least as long. */
+const CLIENT_FAILOVER_MS = 90_000;
 const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0 };
 
 /** For each step that the session carries out, whether it injects a fault from which the application must recover. */
@@ -111,7 +113,8 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     async waitForFailover(request) {
       await waitForFailover(context, request);
     },
-    waitForClientFailover: (request) => waitForClientFailover(context, request),
+    waitForClientFailover: (request) =>
+      waitForClientFailover(context, request, aim.timeoutMs ?? CLIENT_FAILOVER_MS),
   };
 }
 
@@ -120,6 +123,7 @@ function applicationPartsOf({ application, beforePhase }: StepContext) {
   // A fault that overlaps with the scenario waits for requests, which held output would keep from coming.
   const output = beforePhase === undefined ? view : null;
   return {
+    soleBootstrapNode: application?.soleBootstrapNode,
     feed,
     output,
     dependencies,
@@ -177,33 +181,57 @@ async function waitForFailover(
   return successor !== null;
 }
 
-async function waitForClientFailover(context: StepContext, request: HeldRequest): Promise<void> {
+async function waitForClientFailover(
+  context: StepContext,
+  request: HeldRequest,
+  timeoutMs: number,
+): Promise<void> {
   const { session, application, log } = context;
   // The client may find the successor before this process does.
   const downMs = clock.wallMs();
   await session.releaseAll(null);
-  if (!(await waitForFailover(context, request))) return;
-  // An application that needs an offline partition is not to blame for waiting.
-  if ((await session.partitions()).some(({ leader }) => leader === null)) return;
-  // Nor is one that could only learn of the successor from the node that is down (rule `real-faults`).
-  if (application?.soleBootstrapNode === request.leader) {
-    log(`Node ${request.leader} came back early, because the application has only its address.`);
-    application.warn?.(describeSoleAddress(request.leader));
+  if (!(await waitForFailover(context, request)))
+    return skipFailover(context, request, `it has no successor for ${partitionOf(request)}`);
+  const excuse = await findExcuse(context);
+  const waitInRun = application?.waitUntilServed;
+  // A run would report the stall of such a client, so only a test tries the wait.
+  if (waitInRun && excuse !== null) return skipFailover(context, request, excuse);
+  const isServed = await (waitInRun?.(request, downMs) ??
+    session.waitUntilServed(request, downMs, timeoutMs));
+  const outcome = describeFailover(request, isServed);
+  if (!isServed && (await session.isCancelled())) return;
+  // If the wait of a run has timed out, its liveness check has recorded a stall or a doubt.
+  if (isServed || waitInRun) {
+    log(`${outcome}.`);
     return;
   }
-  if (application?.waitUntilServed === undefined)
-    return session.failRequestsFor(UNWATCHED_DOWNTIME_MS, []);
-  const isServed = await application.waitUntilServed(request, downMs);
-  if (!isServed && (await session.isCancelled())) return;
-  log(
-    `${isServed ? "The application's" : "No"} ${request.api} request reached the successor while node ${request.leader} was down.`,
+  if (excuse !== null) return skipFailover(context, request, excuse);
+  throw new ClusterError(
+    "TIMEOUT",
+    `${outcome}, in ${timeoutMs} ms. A client that keeps trying a dead broker stops for as long as that broker is down. ` +
+      "Give the client the addresses of all brokers, and keep it sending until the scenario ends. If it takes longer, raise the scenario's timeout.",
   );
 }
 
-function describeSoleAddress(nodeId: number): string {
-  return (
-    `Node ${nodeId} was not kept down, because the application has a single bootstrap address. ` +
-    "A client that connects while that broker is down cannot find the others. " +
-    "To test the failover, give it all brokers, with {brokers} or KAFKA_BOOTSTRAP_SERVERS."
+/** Returns why a client may not be to blame for waiting until the node is back, or null. */
+async function findExcuse({ session }: StepContext): Promise<string | null> {
+  const offline = (await session.partitions()).find(({ leader }) => leader === null);
+  return offline ? `the client may need ${nameOf(offline)}, which has no leader without it` : null;
+}
+
+function describeFailover({ api, leader }: HeldRequest, isServed: boolean): string {
+  return `${isServed ? "The application's" : "No"} ${api} request reached the successor while node ${leader} was down`;
+}
+
+/** Reports that a step has only crashed the node. */
+async function skipFailover(
+  context: StepContext,
+  request: HeldRequest,
+  reason: string,
+): Promise<void> {
+  if (await context.session.isCancelled()) return;
+  context.log(`The failover from node ${request.leader} was not tested, because ${reason}.`, true);
+  context.onPlayedAs?.(
+    TRIGGER_APIS[request.api] === "leader" ? "leader-crash" : "coordinator-failover",
   );
 }

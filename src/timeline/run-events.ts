@@ -125,13 +125,10 @@ export interface FailoverGoal {
   /** When the node was known to be down. */
   readonly downMs: number;
   readonly api: string;
-  /** Whether the request went to a group's coordinator, to a transaction's, or to a partition's leader. */
-  readonly server: string;
   readonly topic: string;
   readonly partition: number;
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
-  readonly isAcksAll: boolean;
 }
 
 /** The run has stopped waiting, because the goal is met or the wait has run out. */

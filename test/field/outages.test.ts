@@ -50,6 +50,19 @@ describe("a producer", () => {
     },
   );
 
+  test("with a single bootstrap address fails over from another leader", TIMEOUT, async () => {
+    const report = await run({
+      ...forwarder(),
+      topics: { orders: { replicas: [1, 2, 3] } },
+      env: { KAFKA_BOOTSTRAP_SERVERS: "{brokers.1}" },
+      faults: ["leader-stays-down"],
+    });
+    expect(report).toMatchObject({ doubts: [], verdict: "passed" });
+    expect(report.run.scenarios[0]?.steps.at(-1)).toBe(
+      "The application's Produce request reached the successor while node 2 was down.",
+    );
+  });
+
   test.for(["long-outage", "write-outage"])(
     "that drops a record after its delivery timeout loses it in %s",
     TIMEOUT,

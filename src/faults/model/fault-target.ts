@@ -261,6 +261,11 @@ export interface TargetSession extends SessionSteps {
   waitForDiskFault(): Promise<void>;
   /** Resolves with the next leader of the request's partition, or with null once it is clear that it will get none. */
   waitForFailover(request: HeldRequest): Promise<number | null>;
+  /**
+   * While the node that held a request is down, waits until another has served one like it since the wall time `downMs`.
+   * Resolves with false after the timeout or a cancellation.
+   */
+  waitUntilServed(request: HeldRequest, downMs: number, timeoutMs: number): Promise<boolean>;
   /** Resolves with null when the condition holds, or with the reason why it does not after its timeout or a cancellation. */
   waitForTopics(condition: TopicCondition): Promise<string | null>;
   /** Adds a fault on the application, which the caller is about to cause, to the audit's timeline. */

@@ -108,6 +108,8 @@ export interface ScenarioRun extends SessionSteps {
   readonly canHoldOutput: boolean;
   /** Null unless the application has dependencies. */
   readonly dependencies: DependencyControl | null;
+  /** The broker at the application's only bootstrap address, if a run has given it just one. */
+  readonly soleBootstrapNode: number | undefined;
   /** How long an outage lasts, in milliseconds. */
   readonly outageMs: number;
   /** Returns a summary of the application's fetches from the feed's topic, if it has sent any. */
@@ -182,7 +184,7 @@ export interface ScenarioRun extends SessionSteps {
   waitForFailover(request: HeldRequest): Promise<void>;
   /**
    * Like `waitForFailover`, but lets all requests proceed, and also waits until the successor has served one like this.
-   * If that takes longer than the recovery timeout while work is pending, the run reports a stall.
+   * If the wait runs out, a run reports a stall or a doubt, and in a test this rejects with TIMEOUT.
    */
   waitForClientFailover(request: HeldRequest): Promise<void>;
 }
@@ -207,7 +209,10 @@ export interface ScenarioAim {
   readonly group?: string | undefined;
   /** Chooses the details, such as how long the leader takes writes before it crashes. Default: 1. */
   readonly seed?: number | undefined;
-  /** How long to wait for a request to aim at, in milliseconds. Default: 30,000. */
+  /**
+   * How long to wait for a request, in milliseconds. Default: 30,000 for one to aim at, and 90,000 for one at the successor
+   * of a node that stays down.
+   */
   readonly timeoutMs?: number | undefined;
   /** How long an outage lasts, in milliseconds. Default: 35,000. */
   readonly outageMs?: number | undefined;

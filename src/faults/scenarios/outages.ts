@@ -5,10 +5,11 @@ import {
   FETCHES,
   forServices,
   killLeader,
+  partitionOf,
   writeOrFetch,
   WRITES,
 } from "../steps/steps.ts";
-import type { HeldRequest } from "../model/fault-target.ts";
+import type { HeldRequest, TriggerApi } from "../model/fault-target.ts";
 import type { Scenario, ScenarioRun } from "../model/types.ts";
 
 /** With the restart, this outlasts the default retries of most clients that limit them by count. */
@@ -17,6 +18,11 @@ const SHORT_OUTAGE_MS = 3_000;
 const KAFKA_FAILOVER_MS = 9_000;
 /** The typical time in which the nodes restart and the clients reconnect. */
 const RESTART_MS = 5_000;
+/** The scenario that moves a partition's leader during a request of this API. */
+const MOVES: Partial<Record<TriggerApi, string>> = {
+  Produce: "leader-move",
+  Fetch: "leader-move-under-consumer",
+};
 
 export const LEADER_STAYS_DOWN: Scenario = {
   description:
@@ -28,7 +34,7 @@ export const LEADER_STAYS_DOWN: Scenario = {
   isQuick: true,
   async play(run, first) {
     const request = await writeOrFetch(run, first);
-    if (request !== null) await keepLeaderDown(run, request);
+    if (request !== null) await keepDown(run, request, killLeader);
   },
 };
 
@@ -38,7 +44,7 @@ export const LEADER_STAYS_DOWN_UNDER_CONSUMER: Scenario = {
   estimatedMs: 5_000,
   apis: FETCHES,
   needs: ["processes"],
-  play: keepLeaderDown,
+  play: (run, fetch) => keepDown(run, fetch, killLeader),
 };
 
 export const COORDINATOR_STAYS_DOWN: Scenario = {
@@ -48,10 +54,7 @@ export const COORDINATOR_STAYS_DOWN: Scenario = {
   apis: COMMITS,
   needs: ["requests", "processes"],
   isDefault: forServices,
-  async play(run, commit) {
-    await crashCoordinator(run, commit);
-    await run.waitForClientFailover(commit);
-  },
+  play: (run, commit) => keepDown(run, commit, crashCoordinator),
 };
 
 export const SHORT_OUTAGE: Scenario = {
@@ -83,9 +86,30 @@ export const LONG_OUTAGE: Scenario = {
   play: (run) => keepAllDown(run, run.outageMs),
 };
 
-async function keepLeaderDown(run: ScenarioRun, request: HeldRequest): Promise<void> {
-  await killLeader(run, request);
-  await run.waitForClientFailover(request);
+/**
+ * Crashes the request's leader or coordinator, and waits for the client to fail over. No client could be relied on to do that
+ * without its only bootstrap broker (rule `real-faults`), so that broker first hands the partition over to another.
+ */
+async function keepDown(
+  run: ScenarioRun,
+  request: HeldRequest,
+  crash: (run: ScenarioRun, request: HeldRequest) => Promise<void>,
+): Promise<void> {
+  const { api, topic, partition, leader, replicas } = request;
+  const to = replicas.find((id) => id !== leader);
+  if (leader !== run.soleBootstrapNode || to === undefined) {
+    await crash(run, request);
+    return run.waitForClientFailover(request);
+  }
+  await run.inject({ kind: "move-leader", topic, partition, to });
+  run.log(
+    `Node ${leader} handed over ${partitionOf(request)}, because the application has only its address.`,
+  );
+  await run.release("held");
+  const next = await run.next([api], run.timeouts().stepMs, { topic, partition });
+  if (next !== null) return keepDown(run, next, crash);
+  const playedAs = MOVES[api] ?? "coordinator-loading";
+  run.skip(`No ${api} request reached node ${to}, so it did not crash.`, playedAs);
 }
 
 async function keepAllDown(run: ScenarioRun, durationMs: number): Promise<void> {

@@ -146,6 +146,29 @@ describe("cluster.scenario", () => {
     expect([...new Set(await valuesIn(topic))]).toEqual(acknowledged);
   });
 
+  test("leader-stays-down ends with the retry of a producer that sends nothing else", async () => {
+    const topic = await newTopic();
+    const { finished } = await begin(["leader-stays-down"], { topic });
+    await produce(topic, { acks: [-1] });
+    expect((await finished)[0]!.steps.at(-1)).toContain("Produce request reached the successor");
+    await expectRestored();
+  });
+
+  test("leader-stays-down rejects if no write reaches the successor, and restores the cluster", async () => {
+    const topic = await newTopic();
+    const producer = kafkaClient(...cluster.brokers).producer({ retry: { retries: 0 } });
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    const message = { topic, messages: [{ value: "a" }] };
+    await producer.send(message);
+    const { finished } = await begin(["leader-stays-down"], { topic, timeoutMs: 5_000 });
+    await Promise.all([
+      expect(producer.send(message)).rejects.toThrow("Closed connection"),
+      expect(finished).rejects.toThrow("No Produce request reached the successor"),
+    ]);
+    await expectRestored();
+  });
+
   test("coordinator-failover leaves a commit without a response, and rebalance-storm makes the group rejoin", async () => {
     const group = await newTopic();
     await send(cluster, group, "a");

@@ -18,6 +18,10 @@ export class FakeTarget implements Target {
   /** The time between two requests. A shorter wait gets none. */
   gapMs = 0;
   hasExited = false;
+  /** The node that becomes the leader after a crash. */
+  successor: number | null = 3;
+  /** Whether the application sends a request to that node. */
+  failsOver = true;
   /** The error with which every `inject` rejects. */
   injectError: Error | null = null;
   overview: ClusterOverview = {
@@ -113,10 +117,13 @@ export class FakeTarget implements Target {
       endHold: ({ id }, ending) => log(`${ending} held ${id}`),
       releaseAll: () => log("release all"),
       waitForRequest: ({ id }, event) => log(`wait for the ${event} of ${id}`).then(() => true),
-      inject: (fault, options) =>
-        this.injectError === null
-          ? log(JSON.stringify({ ...fault, ...options }))
-          : Promise.reject(this.injectError),
+      inject: (fault, options) => {
+        if (this.injectError !== null) return Promise.reject(this.injectError);
+        if (fault.kind === "move-leader" && fault.to !== undefined)
+          for (const each of this.#requests)
+            Object.assign(each, { node: fault.to, leader: fault.to });
+        return log(JSON.stringify({ ...fault, ...options }));
+      },
       revertConfigs: () => log("revert"),
       failRequestsFor: (durationMs, faults) =>
         log(`${JSON.stringify(faults)} for ${durationMs} ms`),
@@ -137,7 +144,9 @@ export class FakeTarget implements Target {
       moveLeaders: (leaders) => log(`move to ${leaders.map(({ leader }) => leader).join()}`),
       lagMetadata: (nodeIds) => log(`lag ${nodeIds.join()}`),
       waitForDiskFault: () => log("wait for the disk"),
-      waitForFailover: () => log("wait for a failover").then(() => 3),
+      waitForFailover: () => log("wait for a failover").then(() => this.successor),
+      waitUntilServed: (_request, _downMs, timeoutMs) =>
+        log(`wait ${timeoutMs} ms for the client`).then(() => this.failsOver),
       waitForTopics: ({ topics }) =>
         log(`wait for ${topics.join()}`).then(() =>
           topics.includes("orders") ? null : "There is no such topic.",

@@ -1,17 +1,8 @@
-import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { FailoverGoal, RunEvent } from "../../../timeline/run-events.ts";
-import { IDLE, noProgress, stallOfGroup, stallOfInputs } from "./labels.ts";
+import { noProgress, stallOfGroup, stallOfInputs } from "./labels.ts";
 import type { Silence, Stall, WaitStatus } from "../results/liveness.ts";
 import type { Goal } from "./wait.ts";
 import type { Work } from "./work.ts";
-
-/** The errors with which a broker says that it does not serve a partition, group or transactional id. */
-const MISDIRECTED: ReadonlySet<string> = new Set([
-  "NOT_LEADER_OR_FOLLOWER",
-  "FENCED_LEADER_EPOCH",
-  "NOT_COORDINATOR",
-  "COORDINATOR_LOAD_IN_PROGRESS",
-]);
 
 /**
  * The goal while a broker stays down: the client fails over. The broker was killed while it held a request, and the new
@@ -19,7 +10,6 @@ const MISDIRECTED: ReadonlySet<string> = new Set([
  * restart the timeout, because the partitions on the other brokers keep producing it.
  */
 export class SuccessorGoal implements Goal {
-  isMet: boolean;
   /** The time that the client gets to reach the new leader or coordinator. */
   readonly #failoverMs: number;
   readonly #work: Work;
@@ -43,12 +33,11 @@ export class SuccessorGoal implements Goal {
     this.#failoverMs = work.timeoutCovering(work.requestTimeout.announcedMs) + gapMs;
     this.#firstNewInput = work.inputCount;
     this.#movedMs = beginMs;
-    // The client may have retried before this wait began. If it uses a new transactional id for each transaction, as Flink
-    // does, no further request with that id will come.
-    this.isMet = goal.transactionalIds
-      .flatMap((id) => work.traffic.lastInTransaction(goal.api, id) ?? [])
-      .some((request) => this.#isAwaited(request));
     this.#findOldestWaiting();
+  }
+
+  get isMet(): boolean {
+    return this.#work.served.hasOneLike(this.#goal, this.#goal.downMs);
   }
 
   /** If input gets stuck in the first half of the wait, the timeout is extended so that it counts from that moment. */
@@ -59,8 +48,7 @@ export class SuccessorGoal implements Goal {
 
   read(event: RunEvent): boolean {
     const { timeMs } = event;
-    if (event.kind === "request") this.isMet ||= this.#isAwaited(event.request);
-    else if (event.kind === "group-lag") {
+    if (event.kind === "group-lag") {
       const { group, pending, committed } = event;
       if (pending === 0) this.#lagging.delete(group);
       else if (this.#lagging.get(group)?.committed !== committed)
@@ -73,14 +61,10 @@ export class SuccessorGoal implements Goal {
   }
 
   label(silence: Silence): WaitStatus {
-    const work = this.#work;
-    const { isAcksAll, downNode } = this.#goal;
-    if (!work.run.isService) return IDLE;
-    const stalls = this.#stalls({ ...silence, downNode });
-    if (stalls.length > 0) return { state: "stalled", stalls };
-    // No work is stuck, and a healthy client need not repeat the request. Only after an acks=all write in a run without a
-    // sink does a doubt remain, because nothing else would show that the producer has stopped.
-    return work.hasSink || !isAcksAll ? IDLE : noProgress(work, { ...silence, downNode });
+    const whileDown = { ...silence, downNode: this.#goal.downNode };
+    const stalls = this.#work.run.isService ? this.#stalls(whileDown) : [];
+    // A stuck client need not leave work waiting: an HTTP service just stops accepting input. So a timeout never passes.
+    return stalls.length > 0 ? { state: "stalled", stalls } : noProgress(this.#work, whileDown);
   }
 
   /** The middle of the wait. Work that still advances after this time is taken not to depend on the broker that is down. */
@@ -117,19 +101,5 @@ export class SuccessorGoal implements Goal {
     return [...this.#lagging]
       .filter(([group, { sinceMs }]) => sinceMs <= this.#midpointMs && isAffected(group))
       .map(([group]) => stallOfGroup(work, silence, group));
-  }
-
-  #isAwaited(request: RequestLogEntry): boolean {
-    const goal = this.#goal;
-    const { api, timestampMs, errors, sender } = request;
-    const isServed =
-      errors === null ? sender.acks === 0 : !errors.some((each) => MISDIRECTED.has(each));
-    if (!isServed || api !== goal.api || timestampMs < goal.downMs) return false;
-    if (goal.server === "group") return request.groups.some((name) => goal.groups.includes(name));
-    if (goal.server === "transaction")
-      return request.transactionalIds.some((id) => goal.transactionalIds.includes(id));
-    return request.topics.some(
-      ({ topic, partitions }) => topic === goal.topic && partitions.includes(goal.partition),
-    );
   }
 }

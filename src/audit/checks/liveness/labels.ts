@@ -6,7 +6,7 @@ import type { LivenessDoubt, Silence, Stall, WaitStatus } from "../results/liven
 import type { Work } from "./work.ts";
 
 /** The status of a wait that has timed out without any sign that the application had work to do. */
-export const IDLE = { state: "recovered", isIdle: true } as const;
+export const IDLE = { state: "recovered" } as const;
 
 /** The inputs that had not arrived when a wait timed out. */
 interface AwaitedInput {

@@ -6,6 +6,7 @@ import type { ObservedTraffic } from "../processes/process-traffic.ts";
 import { TIMES } from "../common/times.ts";
 import { Memberships } from "./memberships.ts";
 import { RequestTimeout } from "./request-timeout.ts";
+import { ServedRequests } from "./served-requests.ts";
 import { Starts } from "../processes/starts.ts";
 
 /** The state that all waits share: the input that the application has been given, its output and requests, and the timeouts. */
@@ -20,6 +21,7 @@ export class Work {
   /** The newest input of each partition that has come through every expected sink. */
   readonly newestThrough = new Map<number, number>();
   readonly requestTimeout = new RequestTimeout();
+  readonly served = new ServedRequests();
   #run: RunBeginEvent | undefined;
   #hasHadFault = false;
   #maxLatencyMs = 0;
@@ -96,6 +98,7 @@ export class Work {
     const { deliveries, aggregate, starts, memberships, requestTimeout } = this;
     for (const reader of [aggregate, starts, memberships, requestTimeout]) reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
+    else if (event.kind === "request") this.served.add(event.request);
     else if (event.kind === "step-begin") this.#hasHadFault = true;
     else if (event.kind === "input" && event.failure === undefined)
       this.partitions.add(this.deliveries.partitionOf(this.inputCount - 1));

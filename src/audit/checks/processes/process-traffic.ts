@@ -61,8 +61,6 @@ export class ObservedTraffic implements TrafficView {
   readonly memberTimeouts = { sessionMs: 0, pollIntervalMs: 0 };
   /** The last measurement of each group. Only groups that have committed have one. */
   readonly lags = new Map<string, GroupLagEvent>();
-  /** The last request that got a response, by its API and transactional id. */
-  readonly #lastInTransaction = new Map<string, RequestLogEntry>();
   #isService = false;
   readonly #clock = new WorkClock();
   readonly #calls = new Calls(this.#clock);
@@ -143,11 +141,6 @@ export class ObservedTraffic implements TrafficView {
     };
   }
 
-  /** The last request of an API that named a transactional id and got a response. */
-  lastInTransaction(api: string, transactionalId: string): RequestLogEntry | undefined {
-    return this.#lastInTransaction.get(`${api} ${transactionalId}`);
-  }
-
   writers(filter?: TopicFilter): Writer[] {
     const isWanted = ([topic]: readonly [string, number]): boolean => {
       const config = this.topicConfigs.get(topic);
@@ -188,9 +181,6 @@ export class ObservedTraffic implements TrafficView {
     if (losesAssignment(request)) process.assignedMs = Infinity;
     if (request.api === "Produce") this.#addWrite(request, process);
     if (request.errors === null) this.#addArrival(request, process);
-    else
-      for (const id of request.transactionalIds)
-        this.#lastInTransaction.set(`${request.api} ${id}`, request);
   }
 
   #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {

@@ -4,12 +4,11 @@ import type { RequestLogEntry } from "../../../intercept/supervised/request-log.
 import type { IrregularVariant } from "../../../timeline/variants.ts";
 
 /**
- * How a wait has ended. ../liveness/README.md has a table of the states. `isIdle` means that the wait has timed out, but
- * no work is known to be stuck. The `stalls` of an `overdue` wait are reported only if its inputs arrive later. If they
- * never arrive, they are reported as missing.
+ * How a wait has ended. ../liveness/README.md has a table of the states. The `stalls` of an `overdue` wait are reported
+ * only if its inputs arrive later. If they never arrive, they are reported as missing.
  */
 export type WaitStatus =
-  | { readonly state: "recovered"; readonly isIdle?: true }
+  | { readonly state: "recovered" }
   | { readonly state: "called-off" }
   | { readonly state: "stalled" | "overdue"; readonly stalls: readonly Stall[] }
   | { readonly state: "blocked"; readonly block: Block }

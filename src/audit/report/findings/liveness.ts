@@ -28,10 +28,17 @@ export const LIVENESS_WORDS: WordsByCode<
       ? USE_LASTING_CREDENTIALS
       : "See its output. If it takes longer to recover, raise --recovery-timeout.",
   }),
-  "no-progress": ({ process, waitedMs, downNode, isFed }) => ({
-    reason: `${nameOf(process)} made no visible progress ${downNode === undefined ? waited(waitedMs) : `with the partitions of node ${downNode} while that was down`}. It is not known whether it had more to do.`,
-    remedy: `${isFed ? "If it takes longer to recover," : "Describe it with --feed and --expect, or"} raise --recovery-timeout.`,
-  }),
+  "no-progress": ({ process, waitedMs, downNode, isFed }) =>
+    downNode === undefined
+      ? {
+          reason: `${nameOf(process)} made no visible progress ${waited(waitedMs)}. It is not known whether it had more to do.`,
+          remedy: `${isFed ? "If it takes longer to recover," : "Describe it with --feed and --expect, or"} raise --recovery-timeout.`,
+        }
+      : {
+          reason: `${nameOf(process)} did not turn to the successor of node ${downNode} ${waited(waitedMs)}. A client that keeps trying a dead broker stops for as long as that broker is down.`,
+          remedy:
+            "Make sure that the client looks up the new leader or coordinator, and has more to send there. If it takes longer, raise --recovery-timeout.",
+        },
   "command-cut-off": ({ timeoutMs }) => ({
     reason: `The command was cut off: it had not ended ${formatSeconds(timeoutMs)} after the last fault.`,
     remedy: "Pass --service if it runs until it is stopped, or raise --timeout to let it finish.",

@@ -83,7 +83,9 @@ const scenarioAim = {
   topic: name.optional().describe("Aim only at this topic"),
   group: name.optional().describe("Aim only at this consumer group"),
   seed: z.int().optional().describe("Chooses the details; default 1"),
-  timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
+  timeoutMs: count
+    .optional()
+    .describe("How long to wait for a request; default 30000, and 90000 after a failover"),
   outageMs: count.optional().describe("How long an outage lasts; default 35000"),
 };
 const scenarioResult = z.object({

@@ -1,3 +1,4 @@
+import { ServedRequests } from "../../../audit/checks/liveness/served-requests.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import { Deadline, DEFAULT_TIMEOUT_MS, Pending, sleep } from "../../../client/wait.ts";
 import type { RequestAction } from "../../../intercept/faults/action-types.ts";
@@ -63,6 +64,8 @@ const FAILOVER_MARGIN_MS = 10_000;
 const OFFLINE_MS = 2_000;
 const CONDITION_TIMEOUT_MS = 60_000;
 const EXPIRY_TIMEOUT_MS = 10_000;
+/** The pause between two reads of the whole request log. */
+const REQUEST_LOG_POLL_MS = 250;
 
 const clock = new SystemClock();
 
@@ -249,6 +252,20 @@ export class ClusterSession implements TargetSession {
     // The partition is offline, but a replica that is still starting may yet be elected.
     if (successor === null) await unlessTimeout(this.#waitForStartingNodes());
     return successor ?? (await leaderOtherThan(OFFLINE_MS, request.leader, null)) ?? null;
+  }
+
+  async waitUntilServed(request: HeldRequest, downMs: number, timeoutMs: number): Promise<boolean> {
+    const { readRequestLog, signal } = this.#dependencies;
+    const deadline = new Deadline(signal, timeoutMs);
+    const served = new ServedRequests();
+    for (;;) {
+      signal.throwIfAborted();
+      const isOver = deadline.remainingMs === 0 || this.#cancelled.aborted;
+      for (const entry of await readRequestLog()) served.add(entry);
+      if (served.hasOneLike(request, downMs)) return true;
+      if (isOver) return false;
+      await sleep(REQUEST_LOG_POLL_MS, signal);
+    }
   }
 
   waitForTopics(condition: TopicCondition): Promise<string | null> {

@@ -1,7 +1,7 @@
 import { ignore } from "../../../base/ignore.ts";
 import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
 import type { Block, WaitStatus } from "../../../audit/checks/results/liveness.ts";
-import { type HeldRequest, TRIGGER_APIS } from "../../../faults/model/fault-target.ts";
+import type { HeldRequest } from "../../../faults/model/fault-target.ts";
 import type { WaitGoal } from "../../../timeline/run-events.ts";
 import type { LiveState } from "./monitor.ts";
 
@@ -62,11 +62,10 @@ export class Recovery {
 
   /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
   async waitUntilServed(held: HeldRequest, downMs: number, signal: AbortSignal): Promise<boolean> {
-    const { api, leader: downNode, topic, partition, groups, transactionalIds, isAcksAll } = held;
-    const request = { api, topic, partition, groups, transactionalIds, isAcksAll };
-    const failover = { downNode, downMs, server: TRIGGER_APIS[api], ...request };
+    const { api, leader: downNode, topic, partition, groups, transactionalIds } = held;
+    const failover = { downNode, downMs, api, topic, partition, groups, transactionalIds };
     const status = await this.#wait({ goal: "failover", ...failover }, signal);
-    return status.state === "recovered" && status.isIdle !== true;
+    return status.state === "recovered";
   }
 
   /** Waits for all input so far while the feed is silent. */

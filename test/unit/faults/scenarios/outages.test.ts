@@ -1,17 +1,13 @@
-import { expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { SCENARIOS } from "../../../../src/faults/scenarios/table.ts";
 import { playScenario } from "../../../../src/faults/play.ts";
+import type { ApplicationControl } from "../../../../src/faults/model/application.ts";
 import type { ScenarioAim } from "../../../../src/faults/model/types.ts";
 import { FakeTarget } from "../fake-target.ts";
 
 /** Plays a scenario at a write, and returns the target's calls. */
-async function callsOf(
-  name: keyof typeof SCENARIOS,
-  aim: ScenarioAim = {},
-  partitions?: FakeTarget["partitions"],
-): Promise<string[]> {
+async function callsOf(name: keyof typeof SCENARIOS, aim: ScenarioAim = {}): Promise<string[]> {
   const target = new FakeTarget(["Produce"]);
-  target.partitions = partitions ?? target.partitions;
   const session = await target.open({ scenario: name, apis: ["Produce"] });
   const waitUntilServed = () => Promise.resolve(target.calls.push("wait for the client") > 0);
   const application = { ...target.application, waitUntilServed };
@@ -28,43 +24,90 @@ test("leader-stays-down waits for the client after the failover", async () => {
   ]);
 });
 
-test("leader-stays-down expects nothing of the client while a partition is offline", async () => {
-  const offline = { topic: "unreplicated", partition: 0, leader: null, isr: [2] };
-  expect(await callsOf("leader-stays-down", {}, [offline])).not.toContain("wait for the client");
-});
+describe.for([
+  ["leader-stays-down", "Produce", "leader-crash"],
+  ["leader-stays-down-under-consumer", "Fetch", "leader-crash"],
+  ["coordinator-stays-down", "OffsetCommit", "coordinator-failover"],
+] as const)("%s", ([name, api, crash]) => {
+  const OFFLINE = [{ topic: "unreplicated", partition: 0, leader: null, isr: [2] }];
 
-test.for([
-  ["leader-stays-down", "Produce"],
-  ["leader-stays-down-under-consumer", "Fetch"],
-  ["coordinator-stays-down", "OffsetCommit"],
-] as const)(
-  "%s keeps down any node but the one at the only bootstrap address",
-  async ([name, api]) => {
-    const play = async (soleBootstrapNode: number) => {
-      const target = new FakeTarget([api]);
-      const session = await target.open({ scenario: name, apis: [api] });
-      const waitUntilServed = vi.fn(() => Promise.resolve(true));
-      const warn = vi.fn();
-      const application = { ...target.application, soleBootstrapNode, waitUntilServed, warn };
-      const hasHit = await playScenario(
-        SCENARIOS[name],
-        {},
-        { session, application, log: () => undefined },
-      );
-      return {
-        hasHit,
-        waitCount: waitUntilServed.mock.calls.length,
-        warnings: warn.mock.calls.flat(),
-      };
-    };
-    expect(await play(1)).toEqual({ hasHit: true, waitCount: 1, warnings: [] });
-    expect(await play(2)).toEqual({
-      hasHit: true,
-      waitCount: 0,
-      warnings: [expect.stringContaining("single bootstrap address")],
+  /** Plays the scenario in a run or, without `control`, in a test. */
+  async function play(target: FakeTarget, control?: Partial<ApplicationControl>, aim = {}) {
+    const session = await target.open({ scenario: name, apis: [api] });
+    const waitUntilServed = () => Promise.resolve(target.calls.push("wait for the client") > 0);
+    const skips: string[] = [];
+    await playScenario(SCENARIOS[name], aim, {
+      session,
+      application: control ? { ...target.application, waitUntilServed, ...control } : null,
+      log: (sentence, isSkipped) => void skips.push(...(isSkipped ? [sentence] : [])),
+      onPlayedAs: (other) => void skips.push(other),
     });
-  },
-);
+    return { calls: target.calls.filter((call) => /kill|move|client/.test(call)), skips };
+  }
+
+  test.for([
+    [undefined, 90_000],
+    [200_000, 200_000],
+  ])("in a test with timeoutMs %s, gives the client %i ms", async ([timeoutMs, expected]) => {
+    expect(await play(new FakeTarget([api]), undefined, { timeoutMs })).toEqual({
+      calls: ['{"kind":"kill","nodes":[2]}', `wait ${expected} ms for the client`],
+      skips: [],
+    });
+  });
+
+  test("in a test, rejects if the client never turns to the successor", async () => {
+    const target = Object.assign(new FakeTarget([api]), { failsOver: false });
+    await expect(play(target)).rejects.toMatchObject({
+      code: "TIMEOUT",
+      message: expect.stringContaining(
+        `No ${api} request reached the successor while node 2`,
+      ) as string,
+    });
+  });
+
+  test("in a test, waits for the client although another partition is offline", async () => {
+    const target = Object.assign(new FakeTarget([api]), { partitions: OFFLINE });
+    expect((await play(target)).skips).toEqual([]);
+    expect(target.calls).toContain("wait 90000 ms for the client");
+  });
+
+  test.for([
+    ["a run", {}],
+    ["a test", undefined],
+  ] as const)("in %s, does not blame a client that may need an offline partition", async (row) => {
+    const target = Object.assign(new FakeTarget([api]), { partitions: OFFLINE, failsOver: false });
+    const { calls, skips } = await play(target, row[1]);
+    expect(calls).not.toContain("wait for the client");
+    expect(skips).toEqual([expect.stringContaining("unreplicated-0"), crash]);
+  });
+
+  test("has tested no failover if there is no successor", async () => {
+    const target = Object.assign(new FakeTarget([api]), { successor: null });
+    expect((await play(target, {})).skips).toEqual([expect.stringContaining("successor"), crash]);
+  });
+
+  test.for([
+    [1, ['{"kind":"kill","nodes":[2]}']],
+    [
+      2,
+      [
+        '{"kind":"move-leader","topic":"orders","partition":0,"to":1}',
+        '{"kind":"kill","nodes":[1]}',
+      ],
+    ],
+  ] as const)("spares node %i if it has the only bootstrap address", async ([node, faults]) => {
+    expect(await play(new FakeTarget([api, api, api]), { soleBootstrapNode: node })).toEqual({
+      calls: [...faults, "wait for the client"],
+      skips: [],
+    });
+  });
+
+  test("has tested nothing if no request follows the move from the bootstrap node", async () => {
+    const { calls, skips } = await play(new FakeTarget([api]), { soleBootstrapNode: 2 });
+    expect(calls).toEqual([expect.stringContaining("move-leader")]);
+    expect(skips[0]).toContain(`No ${api} request reached node 1`);
+  });
+});
 
 test.for(["leader-stays-down", "leaders-move-together"] as const)(
   "%s hits a consumer that works on a batch for a long time between two fetches",

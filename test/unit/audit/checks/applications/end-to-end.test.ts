@@ -326,10 +326,8 @@ describe("stalled", () => {
     const run = new ScriptedRun({}, 1_100);
     const request = {
       api: "Fetch",
-      server: "leader",
       topic: "orders",
       partition: 0,
-      isAcksAll: false,
       downMs: run.nowMs,
     };
     run.accept(0);

@@ -355,8 +355,8 @@ describe("one-wait: the clock", () => {
 
     test("counts in full while the node of a request is down", () => {
       const run = patient();
-      const request = { api: "Produce", server: "leader", topic: "orders", partition: 0 };
-      const goal = { downNode: 2, groups: [], transactionalIds: [], isAcksAll: true, ...request };
+      const request = { api: "Produce", topic: "orders", partition: 0 };
+      const goal = { downNode: 2, groups: [], transactionalIds: [], ...request };
       const retry = (second: number) => second === 600 && run.send("Produce");
       expect(run.wait({ goal: "failover", downMs: run.nowMs, ...goal }, retry)).toEqual(RECOVERED);
       expect(run.liveness.timeoutMs).toBe(90_000);
@@ -370,20 +370,18 @@ describe("while a node stays down", () => {
     downNode: 2,
     downMs: 0,
     api: "Produce",
-    server: "leader",
     topic: "invoices",
     partition: 0,
     groups: [],
     transactionalIds: [],
-    isAcksAll: true,
   };
   const COMMIT: FailoverGoal = {
     ...WRITE,
     api: "OffsetCommit",
-    server: "group",
     groups: ["billing"],
-    isAcksAll: false,
   };
+
+  const NOT_FAILED_OVER = { state: "unknown", doubt: { code: "no-progress", downNode: 2 } };
 
   test("the wait ends with the first request that its successor serves", () => {
     const run = pipeline();
@@ -395,15 +393,15 @@ describe("while a node stays down", () => {
 
   test.for([
     ["after the crash, but before the wait, counts", 0, RECOVERED],
-    ["before the crash does not count", 500, { state: "recovered", isIdle: true }],
+    ["before the crash does not count", 500, NOT_FAILED_OVER],
   ] as const)("a transaction that has ended %s", ([, downAfterMs, status]) => {
     const run = pipeline();
     const transactionalIds = ["billing-89"];
     const downMs = run.nowMs + downAfterMs;
     run.send("EndTxn", { transactionalIds });
     run.tick();
-    const goal = { ...WRITE, api: "EndTxn", server: "transaction", transactionalIds, downMs };
-    expect(run.wait(goal, () => work(run))).toEqual(status);
+    const goal = { ...WRITE, api: "EndTxn", transactionalIds, downMs };
+    expect(run.wait(goal, () => work(run))).toMatchObject(status);
   });
 
   test.for([
@@ -424,23 +422,47 @@ describe("while a node stays down", () => {
     });
   });
 
-  test("an application that delivers everything need not use the partition again", () => {
+  test.for([
+    [WRITE, { topic: "invoices" }],
+    [COMMIT, { group: "billing" }],
+  ] as const)("a client's only retry may come before the wait (%#)", ([goal, options]) => {
     const run = pipeline();
-    expect([run.wait(WRITE, () => work(run)), run.waitedMs]).toEqual([
-      { ...RECOVERED, isIdle: true },
+    const downMs = run.nowMs;
+    run.send(goal.api, options);
+    run.tick();
+    expect(run.wait({ ...goal, downMs })).toEqual(RECOVERED);
+  });
+
+  test("a service that accepts no input until the node is back does not pass", () => {
+    const run = pipeline();
+    run.wait(WRITE);
+    run.wait("recovery", () => work(run));
+    run.wait("end");
+    expect(run.finish()).toMatchObject({ stalls: [], doubts: [NOT_FAILED_OVER.doubt] });
+  });
+
+  test("other output does not show that the client has failed over", () => {
+    const run = pipeline();
+    expect([run.wait(WRITE, () => work(run)), run.waitedMs]).toMatchObject([
+      NOT_FAILED_OVER,
       91_000,
     ]);
+  });
+
+  test("a command that still runs, and has not failed over, does not pass", () => {
+    const run = new ScriptedRun({ ...UNDESCRIBED, isService: false });
+    expect(run.wait(WRITE)).toMatchObject(NOT_FAILED_OVER);
   });
 
   test("an input that was lost before is not stuck", () => {
     const run = pipeline();
     run.accept(0);
     const status = run.wait(WRITE, () => work(run, (_, input) => input !== 3));
-    expect(status).toMatchObject(RECOVERED);
+    expect(status).toMatchObject(NOT_FAILED_OVER);
   });
 
   test.for([
-    { delay: 80, state: "recovered" },
+    { delay: 80, state: "unknown" },
     { delay: 100, state: "stalled" },
   ])("an input that comes during the wait and takes $delay s is $state", ({ delay, state }) => {
     const run = pipeline();
@@ -463,7 +485,7 @@ describe("while a node stays down", () => {
     const status = run.wait(WRITE, (second) =>
       work(run, (partition, input) => partition > 0 || input < 3 + second),
     );
-    expect(status).toMatchObject(RECOVERED);
+    expect(status).toMatchObject(NOT_FAILED_OVER);
   });
 
   test.for([

@@ -165,11 +165,9 @@ describe("a step", () => {
       goal: "failover",
       downNode: 1,
       downMs: 0,
-      server: "leader",
       api: "Produce",
       topic: "invoices",
       partition: 0,
-      isAcksAll: true,
       groups: [],
       transactionalIds: [],
     });
