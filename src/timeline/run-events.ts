@@ -597,7 +597,7 @@ export type SinkGap =
   | { readonly kind: "open-transaction"; readonly inputs: readonly number[] }
   /** The sink may have had their ids before the run, and an old row cannot be told from an output. */
   | { readonly kind: "old-rows"; readonly inputs: readonly number[] }
-  /** They have their outputs only if lines such as `line` count, whose form no output before the first fault had. */
+  /** They have their outputs only if those such as `line` count, whose form no output before the first fault had. */
   | {
       readonly kind: "new-form";
       readonly inputs: readonly number[];

@@ -4,12 +4,19 @@ import { ClusterClient } from "../../../src/client/cluster-client.ts";
 import { groupLag } from "../../../src/client/group-lag.ts";
 import { describeTopic } from "../../../src/client/live-topic.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
+import { headerOf } from "../../../src/audit/codecs/wire-format.ts";
+import { startSchemaRegistry } from "../../../src/kit/targets/schema-registry/server.ts";
+import { RegistryClient } from "../../../src/run/application/delivery/common/registry-client.ts";
 import type { DeliveryOptions } from "../../../src/run/application/delivery/spec.ts";
 import type { DeliveryTracker } from "../../../src/run/application/delivery/tracker.ts";
 import { killNow } from "../../support/clusters.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
-import { finish, trackerOf } from "../../unit/run/application/delivery/support.ts";
+import {
+  finish,
+  trackerOf,
+  trackerWithTimeline,
+} from "../../unit/run/application/delivery/support.ts";
 
 let cluster: Cluster;
 
@@ -109,6 +116,57 @@ test("a topic sink and a group's lag count committed records only", async () => 
     { inputs: [], gaps: [], error: null },
   ]);
 });
+
+test.for(["json", "avro"])(
+  "a topic of %s results has a new form for another status, but not for another host or attempt",
+  async (format) => {
+    const topic = `results-${format}`;
+    await cluster.createTopic(topic, { partitions: 1 });
+    const registry = await startSchemaRegistry({}, null);
+    onTestFinished(() => registry.close());
+    const fields = ["id", "status", "host", "attempt"].map((name) => ({ name, type: "string" }));
+    const text = JSON.stringify({ type: "record", name: "Result", fields });
+    const schema = await new RegistryClient(registry.url).register(topic, {
+      format: "avro",
+      text,
+      references: [],
+    });
+    const producer = kafkaClient(...cluster.brokers).producer();
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    const ids: string[] = [];
+    const writeStdin = (line: string) => Promise.resolve(ids.push(line.trim()) > 0);
+    const { tracker, append } = trackerWithTimeline(
+      { feed: "stdin", value: "{id}", expect: [`topic:${topic}`] },
+      { connect, writeStdin, schemaRegistryUrl: registry.url },
+    );
+    const write = (input: number, status: string, host: string, attempt: string) => {
+      const result = { id: ids[input]!, status, host, attempt };
+      const strings = Object.values(result).map((each) =>
+        Buffer.from([2 * each.length, ...Buffer.from(each)]),
+      );
+      const value =
+        format === "json"
+          ? JSON.stringify(result)
+          : Buffer.concat([headerOf(schema.id), ...strings]);
+      return producer.send({ topic, messages: [{ value }] });
+    };
+    await tracker.prepare();
+    tracker.pauseFeed(true);
+    tracker.startFeed();
+    await tracker.feedControl!.send([null, null, null, null]);
+    for (const input of [0, 1]) await write(input, "billed", "alpha", "1");
+    await expect
+      .poll(() => tracker.poll().then(() => tracker.deliveries.arrivedCount), { timeout: 30_000 })
+      .toBe(2);
+    append({ kind: "step-begin", names: ["application-crash"] });
+    await write(2, "billed", "beta", "2");
+    await write(3, "failed", "beta", "1");
+    expect((await finish(tracker)).sinks[0]!.contents!.gaps).toMatchObject([
+      { kind: "new-form", inputs: [3] },
+    ]);
+  },
+);
 
 test("an id behind a transaction that was open before the run is hidden, not missing", async () => {
   const topic = "shared-invoices";

@@ -250,7 +250,7 @@ export class Arrivals implements IdSearch {
       for (const input of gap.inputs) this.shared.add(input);
       return;
     }
-    // Such a line may be an error message. That is harmless if the input has gone to an alternative sink.
+    // Such an output may be an error message. That is harmless if the input has gone to an alternative sink.
     if (gap.kind === "new-form") {
       const isSetAside = (input: number): boolean =>
         this.deliveries.isComplete((each) => (each === sink ? 0 : each.finalCount(input)));

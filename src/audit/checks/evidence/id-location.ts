@@ -65,7 +65,7 @@ function textOf(value: unknown): string {
 }
 
 /** Returns a decoded record as JSON text, so that a `pattern:` can match several fields, such as an event type and the id. */
-function jsonOf(value: unknown): string {
+export function jsonOf(value: unknown): string {
   return JSON.stringify(value ?? null, (_, each: unknown) =>
     typeof each === "bigint" ? String(each) : each,
   );

@@ -2,7 +2,7 @@ import type { Decoder } from "../../codecs/decoder.ts";
 import type { IdAt } from "../../../timeline/run-events.ts";
 import { BINARY } from "../inputs/tokens.ts";
 import { fedIdsIn } from "./fed-ids.ts";
-import { locationsOf, parseIdLocation } from "./id-location.ts";
+import { jsonOf, locationsOf, parseIdLocation } from "./id-location.ts";
 
 /** A line, or the fields of a record or request, such as its key, its value and the values of its headers. */
 export type Content = string | readonly (string | Buffer | null)[];
@@ -101,6 +101,16 @@ export class IdMatcher {
     return content.map((field, at) =>
       at !== VALUE_FIELD && isId(field?.toString()) ? "{id}" : field,
     );
+  }
+
+  /** Returns the text of an output, with a decoded record as JSON. It leaves out other binary data, whose bytes can look like words. */
+  textOf(content: Content): string {
+    const texts = fieldsOf(content).map((field) => {
+      const value = typeof field === "string" ? field : (this.#decoder?.decode(field) ?? field);
+      if (!Buffer.isBuffer(value)) return typeof value === "string" ? value : jsonOf(value);
+      return BINARY.test(value.toString()) ? "" : value.toString();
+    });
+    return texts.join(" ");
   }
 
   /** Returns the search for the outputs in a sink. */

@@ -43,7 +43,7 @@ export type DeliveryDoubt = Coded<{
   "uneven-outputs": { sink: string; minCount: number; maxCount: number };
   "sink-unreadable": { error: string };
   "sink-incomplete": { sink: string; gap: Exclude<SinkGap["kind"], "new-form"> };
-  /** An expected sink has `count` inputs only in lines such as `line`. Its outputs used to look like `earlierLine`. */
+  /** An expected sink has `count` inputs only in outputs such as `line`. Its outputs used to look like `earlierLine`. */
   "new-output-form": { sink: string; count: number; line: string; earlierLine: string };
   /** The run ended before it had finished waiting for its input. The count is 0 if only the option `check` was awaited. */
   "ended-early": { pendingCount: number };

@@ -86,8 +86,8 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
   }),
   "sink-incomplete": ({ sink, gap }) => GAPS[gap](sink),
   "new-output-form": ({ sink, count, line, earlierLine }) => ({
-    reason: `For ${records(count, "accepted")}, ${sink} has a line such as "${line}" in place of an output such as "${earlierLine}". No output before the first fault began with those words, so it may be an error message.`,
-    remedy: String.raw`Say which lines are outputs, with the words before the id: --id-at 'pattern:^saved order (\S+)'. If both are, name both, as in (?:saved|updated), or give the id's place, as in --id-at column:2.`,
+    reason: `For ${records(count, "accepted")}, ${sink} has "${line}" or the like in place of an output such as "${earlierLine}". Its words differ from those of the outputs before the first fault, so it may report an error, and the input may be lost.`,
+    remedy: String.raw`Say what an output looks like, with the words that mean success: --id-at 'pattern:order (\d+) saved', or 'pattern:"order":(\d+),"status":"saved"'. If both forms are outputs, name both, as in (?:saved|updated).`,
   }),
   "ended-early": ({ pendingCount }) => ({
     reason: `${pendingCount === 0 ? "The command of --check had not passed" : `${records(pendingCount, "accepted")} had not arrived`} when the run ended, before the application had its time to recover.`,

@@ -28,7 +28,7 @@ import { Feeder } from "./feeds/feeder.ts";
 import { Inputs } from "./feeds/inputs.ts";
 import { NEW_TOPIC_PARTITIONS } from "./feeds/topic.ts";
 import { valueTextOf } from "./feeds/variants.ts";
-import { LineForms } from "./sinks/line-forms.ts";
+import { OutputForms } from "./sinks/output-forms.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { type OutputSearch, SinkWatcher } from "./sinks/watcher.ts";
@@ -76,8 +76,7 @@ export class DeliveryTracker {
   readonly #dependencies: DeliveryTrackerDependencies;
   readonly #matcher: IdMatcher;
   readonly #registry: RegistryClient;
-  /** Unset for fed ids without a location, which are found in any bytes. */
-  readonly #schemas: SchemaFetcher | undefined;
+  readonly #schemas: SchemaFetcher;
   readonly #inputs: Inputs;
   readonly #feed: Feed | null;
   readonly #feeder: Feeder | null;
@@ -107,10 +106,8 @@ export class DeliveryTracker {
     this.#dependencies = dependencies;
     this.#matcher = matcher;
     this.#registry = new RegistryClient(dependencies.schemaRegistryUrl);
-    this.#schemas =
-      origin === "reported" || spec.sinks.some(({ idAt }) => idAt !== undefined)
-        ? new SchemaFetcher(this.#registry, decoder, timeline)
-        : undefined;
+    this.#schemas = new SchemaFetcher(this.#registry, decoder, timeline);
+    this.#schemas.isOptional = origin === "fed" && spec.sinks.every(({ idAt }) => !idAt);
     this.#inputs = new Inputs(spec.templates, spec.schemas, clock, dependencies.saved);
     this.#feed = spec.feed?.open(this.#inputs, dependencies, spec.acceptedBody) ?? null;
     this.#feeder =
@@ -297,7 +294,7 @@ export class DeliveryTracker {
     await this.stopFeed();
     await this.#readAccepted({ isFinal: true });
     await Promise.all(this.#readableSinks.map(({ watcher }) => watcher.finish()));
-    await this.#schemas?.fetchLatest(this.deliveries.fetchedTopics);
+    if (!this.#schemas.isOptional) await this.#schemas.fetchLatest(this.deliveries.fetchedTopics);
     const path = (this.#spec.feed ?? this.#spec.accepted)?.path;
     if (path !== undefined && this.#isPrepared) await releaseFile(path);
     checkAssignedIds(this.#spec, this.deliveries.ids);
@@ -311,13 +308,14 @@ export class DeliveryTracker {
     const { shortName: name } = spec;
     const { timeline, clock } = this.#dependencies;
     const sink = spec.open(this.#dependencies, this.#schemas);
-    const hasForms = !spec.isAlternative && (spec.idAt ?? spec.topic ?? spec.webhook) === undefined;
+    const { isAlternative, idAt = "" } = spec;
+    const hasForms = !isAlternative && typeof idAt === "string" && !idAt.startsWith("pattern:");
     const watcher = new SinkWatcher({
       timeline,
       name,
       sink,
       searches: this.#searchesIn(spec),
-      forms: hasForms ? new LineForms(name, this.deliveries, this.#matcher) : undefined,
+      forms: hasForms ? new OutputForms(name, this.deliveries, this.#matcher) : undefined,
       hasOwnIds: hasOwnIds(this.#spec),
       deliveries: this.deliveries,
       clock,

@@ -41,6 +41,15 @@ export class LineFile {
     this.#cursor = this.#start;
   }
 
+  /** Returns the text from the start of the file, with its old contents. */
+  async readStart(maxBytes = Infinity): Promise<string> {
+    let text = "";
+    await this.#withFile(async (file) => {
+      text = String(await readAt(file, 0, Math.min(maxBytes, (await file.stat()).size)));
+    });
+    return text;
+  }
+
   /** Visits the new complete lines. Returns the text after the last line break, which the next read gets again. */
   async read(visit: (line: string) => void): Promise<string> {
     let rest = Buffer.alloc(0);

@@ -1,3 +1,4 @@
+import { ignore } from "../../../../base/ignore.ts";
 import type { SinkGap } from "../../../../timeline/run-events.ts";
 import { type EndpointKind, FILE, parseFile } from "../common/endpoint.ts";
 import { LineFile } from "../common/line-file.ts";
@@ -11,8 +12,11 @@ export const FILE_SINK: EndpointKind<SinkSpec> = {
   },
 };
 
-/** The lines that the application appends to a file, which need not exist yet. */
+const PEEK_BYTES = 4096;
+
+/** The lines that the application appends to a file, which need not exist yet. A file that is one JSON value is read as a query's result. */
 class FileSink implements Sink {
+  isQuery = false;
   readonly #file: LineFile;
 
   constructor(path: string) {
@@ -20,7 +24,7 @@ class FileSink implements Sink {
   }
 
   get showsOldContents(): boolean {
-    return this.#file.wasRewritten;
+    return this.isQuery || this.#file.wasRewritten;
   }
 
   prepare(): Promise<void> {
@@ -28,7 +32,13 @@ class FileSink implements Sink {
   }
 
   async read(visit: Visit): Promise<void> {
-    await this.#file.read((line) => visit(line, 0));
+    let text = await this.#file.readStart(PEEK_BYTES);
+    if (isOneValue(text)) text = await this.#file.readStart();
+    // A rewrite empties the file for a moment, and what follows must not be read as lines.
+    if (text === "") return;
+    this.isQuery = isOneValue(text);
+    if (this.isQuery) visit([text.trim()], -1);
+    else await this.#file.read((line) => visit(line, 0));
   }
 
   rewind(): void {
@@ -37,8 +47,16 @@ class FileSink implements Sink {
 
   async readFinal(visit: Visit): Promise<readonly SinkGap[]> {
     this.rewind();
+    await this.read(visit);
+    const visitLine = this.isQuery ? ignore : (line: string) => visit(line, 0);
     // The application has stopped, so a last line without a line break is as complete as it will get.
-    visit(await this.#file.read((line) => visit(line, 0)), 0);
+    visitLine(await this.#file.read(visitLine));
     return this.#file.wasRotated ? [{ kind: "rotated" }] : [];
   }
+}
+
+/** Whether a text starts a JSON array or object, and nothing follows that value. It may be incomplete, as during a rewrite. */
+function isOneValue(text: string): boolean {
+  if (!/^\s*[[{]/.test(text)) return false;
+  return !/[\]}]\s*[^\s,\]}]/.test(text.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"?/g, '""'));
 }

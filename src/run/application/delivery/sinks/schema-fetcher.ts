@@ -6,6 +6,8 @@ import type { RegistryClient } from "../common/registry-client.ts";
 
 /** Fetches the schemas of records. It gives each to the run's decoder, and through the timeline to the audit's. */
 export class SchemaFetcher {
+  /** Set for fed ids without a location, which are found in any bytes. A schema then only shows the words of an output. */
+  isOptional = false;
   readonly #registry: RegistryClient;
   readonly #decoder: Decoder;
   readonly #timeline: EventSink;
@@ -25,9 +27,9 @@ export class SchemaFetcher {
   async fetchFor(fields: readonly (Buffer | null)[]): Promise<void> {
     for (const id of new Set(fields.map(schemaIdOf))) {
       if (id === undefined) continue;
-      await this.#fetch(id);
+      await (this.isOptional ? this.#fetch(id).catch(() => this.#known.add(id)) : this.#fetch(id));
       const error = this.#decoder.errors.get(id);
-      if (error !== undefined) throw new Error(error);
+      if (error !== undefined && !this.isOptional) throw new Error(error);
     }
   }
 

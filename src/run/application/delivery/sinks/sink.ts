@@ -7,8 +7,7 @@ import type { SchemaFetcher } from "./schema-fetcher.ts";
 export interface SinkSpec extends Endpoint {
   /** Set if the run is the server at which the outputs arrive: the variable in which the application gets its URL. */
   readonly webhook?: string;
-  /** `schemas` is set if ids can be found only in decoded records. */
-  open(context: EndpointContext, schemas?: SchemaFetcher): Sink;
+  open(context: EndpointContext, schemas: SchemaFetcher): Sink;
 }
 
 /** Receives a record or line. `SinkContentsEvent` defines the partition and the offset. */
@@ -27,9 +26,9 @@ export interface Sink {
   create?(partitionCount: number): Promise<void>;
   /**
    * Whether every read visits all contents, also those from before the run. It does so in one call, with a field for each
-   * page of the result, and the partition -1.
+   * page of the result, and the partition -1. For a file, each read may change it.
    */
-  readonly isQuery?: true;
+  readonly isQuery?: boolean;
   /** Set for a sink that skips its old contents only as long as they stay in place: whether they have moved. */
   readonly showsOldContents?: boolean;
   onOutput?(line: OutputLine): void;

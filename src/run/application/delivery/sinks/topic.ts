@@ -27,14 +27,14 @@ export const TOPIC_SINK: EndpointKind<SinkSpec> = {
 class TopicSink implements Sink {
   readonly #connect: () => ClusterClient;
   readonly #topic: string;
-  readonly #schemas: SchemaFetcher | undefined;
+  readonly #schemas: SchemaFetcher;
   readonly #closed = new AbortController();
   #client: ClusterClient;
   #reader: CommittedReader;
   /** The end of the old contents. */
   #startOffsets: ReadonlyMap<number, number> = new Map();
 
-  constructor(connect: () => ClusterClient, topic: string, schemas: SchemaFetcher | undefined) {
+  constructor(connect: () => ClusterClient, topic: string, schemas: SchemaFetcher) {
     this.#connect = connect;
     this.#topic = topic;
     this.#schemas = schemas;
@@ -113,7 +113,7 @@ class TopicSink implements Sink {
 
   async #visitBatch(batch: ReadBatch, visit: Visit): Promise<void> {
     const records = await recordsOf(batch);
-    await this.#schemas?.fetchFor(records.flatMap(({ key, value }) => [key, value]));
+    await this.#schemas.fetchFor(records.flatMap(({ key, value }) => [key, value]));
     for (const { key, value, headers, offset } of records)
       visit([key, value, ...headers.map((header) => header.value)], batch.partition, offset);
   }

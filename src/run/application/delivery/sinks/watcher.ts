@@ -9,8 +9,8 @@ import { OutputCounter } from "../../../../audit/checks/inputs/outputs.ts";
 import type { SinkGap } from "../../../../timeline/run-events.ts";
 import type { EventSink } from "../../../../timeline/writer.ts";
 import { reasonOf } from "../common/text.ts";
-import type { LineForms } from "./line-forms.ts";
 import { OldRows } from "./old-rows.ts";
+import type { OutputForms } from "./output-forms.ts";
 import { type Row, rowsOf } from "./rows.ts";
 import type { Sink, Visit } from "./sink.ts";
 
@@ -26,8 +26,8 @@ export interface WatcherOptions {
   readonly name: string;
   readonly sink: Sink;
   readonly searches: readonly OutputSearch[];
-  /** Set for an expected sink in which any line with an id is an output. */
-  readonly forms: LineForms | undefined;
+  /** Set for an expected sink unless the option `idAt` describes the form of its outputs. */
+  readonly forms: OutputForms | undefined;
   /** Whether the application chooses the ids. Only those can be in the sink from an earlier run. */
   readonly hasOwnIds: boolean;
   readonly deliveries: Deliveries;
@@ -188,7 +188,7 @@ export class SinkWatcher {
         if (inputs.length === 0) continue;
         const digest = digestOf(row);
         for (const input of inputs) visit(input, digest);
-        if (isLine && typeof row === "string") this.#options.forms?.add(row, inputs, isFinal);
+        this.#options.forms?.add({ content: row, inputs, isLine }, digest, isFinal);
       }
     }
     return textCount;
@@ -197,7 +197,7 @@ export class SinkWatcher {
   #rowsOf(content: Content, matcher: IdFinder, ambiguous?: Set<number>): Iterable<Row> {
     const find = (each: Content): readonly number[] => matcher.find(each, ambiguous);
     if (this.#options.sink.isQuery === true) return rowsOf(fieldsOf(content).map(String), find);
-    return [{ content, inputs: find(content), isLine: true }];
+    return [{ content, inputs: find(content), isLine: typeof content === "string" }];
   }
 
   /** Returns undefined if there are none. Only a query visits all contents in each read. */

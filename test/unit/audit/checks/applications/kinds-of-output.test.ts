@@ -52,9 +52,11 @@ test.for<[SinkDescription["idAt"], number[], boolean]>([
   async ([idAt, contents, isSaid]) => {
     const report = await runWith(idAt, contents).audit();
     expect(report.verdict).toBe("passed");
-    expect(describeDetails(report).join().includes("anything with the id in topic:orders")).toBe(
-      isSaid,
-    );
+    expect(
+      describeDetails(report)
+        .join()
+        .includes("anything with the id and the usual words in topic:orders"),
+    ).toBe(isSaid);
   },
 );
 

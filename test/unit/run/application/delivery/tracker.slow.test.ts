@@ -271,7 +271,7 @@ describe("a JSON result", () => {
   });
 });
 
-describe("the form of a line", () => {
+describe("the form of an output", () => {
   /** Returns the gaps of a sink that had `early` before the first fault, and then also `late`. */
   async function gapsOf(early: string, late: string, options: DeliveryOptions = {}) {
     writeFileSync(path, "");
@@ -287,6 +287,74 @@ describe("the form of a line", () => {
     appendFileSync(path, `${late}\n`);
     return (await finalSink()).gaps;
   }
+
+  /** Returns the early outputs of k1 and k3, and the late one of k2. */
+  function forms(early: string, late: string): [string, string] {
+    const outputs = ["k1", "k3"].map((id) => early.replaceAll("ID", id));
+    return [outputs.join("\n"), late.replaceAll("ID", "k2")];
+  }
+
+  /** Like `gapsOf`, for a file that is written anew as one JSON array. */
+  async function gapsOfRows(kind: string, early: string[], late: string[]) {
+    const write = (states: string[]) =>
+      writeFileSync(path, JSON.stringify(states.map((state, at) => ({ id: `k${at}`, state }))));
+    write([]);
+    const { accept, append, pollLater, finalSink } = await prepare({
+      accepted,
+      expect: [kind + path],
+    });
+    accept("k0", "k1", "k2");
+    write(early);
+    await pollLater();
+    append({ kind: "step-begin", names: ["leader-crash"] });
+    write(late);
+    return (await finalSink()).gaps;
+  }
+
+  test.for(["file:", "exec:cat "])("is that of an array's element in %s", async (kind) => {
+    const gaps = await gapsOfRows(kind, ["done", "done"], ["done", "done", "failed"]);
+    expect(gaps).toMatchObject([{ kind: "new-form", inputs: [2] }]);
+  });
+
+  test("leaves out the words of an id", async () => {
+    const { accept, append, print, poll, finalSink } = await prepare({
+      accepted,
+      expect: ["stdout:done (.*)"],
+    });
+    accept("alpha:1", "alpha:2", "beta:1");
+    for (const id of ["alpha:1", "alpha:2"]) print(`done ${id}`);
+    await poll();
+    append({ kind: "step-begin", names: ["application-crash"] });
+    print("done beta:1");
+    expect((await finalSink()).gaps).toEqual([]);
+  });
+
+  test("is no gap if all early rows have changed since", async () => {
+    expect(await gapsOfRows("exec:cat ", ["new", "new"], ["done", "done", "done"])).toEqual([]);
+  });
+
+  test.for([
+    ["text", (id: string, state: string) => Buffer.from(`{"id":"${id}","state":"${state}"}`), [2]],
+    [
+      "binary data",
+      (id: string, state: string) => Buffer.from(`\x01"${id}"\x02${state}`),
+      undefined,
+    ],
+  ] as const)("is read in a request's body of %s", async ([, bodyOf, inputs]) => {
+    const requests = ["k0", "k1"].map((id) => [bodyOf(id, "done")]);
+    const { tracker, append } = trackerWithTimeline(
+      { accepted, expect: ["webhook:URL"] },
+      { requestsTo: () => requests },
+    );
+    await tracker.prepare();
+    for (const text of ["accepted k0", "accepted k1", "accepted k2"])
+      tracker.onOutput({ timeMs: 0, process: "application", stream: "stdout", text });
+    await tracker.poll();
+    append({ kind: "step-begin", names: ["leader-crash"] });
+    requests.push([bodyOf("k2", "failed")]);
+    const { gaps } = (await finish(tracker)).sinks[0]!.contents!;
+    expect(gaps).toMatchObject(inputs ? [{ kind: "new-form", inputs }] : []);
+  });
 
   test.for(["file:", "exec:cat "])("is a gap in %s if it is new", async (kind) => {
     const late = "ERROR gave up on k2\nbilled order k3";
@@ -321,6 +389,24 @@ describe("the form of a line", () => {
     ["among JSON lines", '{"id":"k1"}', "[ERROR] id k2"],
     ["after a time", "2026-01-05T13:00:00Z k1", "2026-01-05T13:00:09Z FAILED k2"],
     ["in place of a second output", "got k1\npaid k1", "got k2\nlost k2", { outputsPerInput: [2] }],
+    [
+      "in a JSON value",
+      ...forms('{"order":"ID","status":"billed"}', '{"order":"ID","status":"failed"}'),
+    ],
+    ["in a JSON field", ...forms('{"order":"ID","invoice":7}', '{"order":"ID","error":7}')],
+    ["after the id", ...forms("order ID billed", "order ID failed")],
+    ["beside a host", ...forms("ID billed host=alpha", "ID failed host=alpha")],
+    ["at a column", ...forms("ID|billed", "ID|failed"), { idAt: ["column:1"] }],
+    [
+      "in one of two kinds",
+      ...forms("ID held\nID paid", "ID held\nID void"),
+      { outputsPerInput: [2] },
+    ],
+    [
+      "in one of two alike",
+      ...forms("ID 1 ok\nID 2 ok", "ID 1 ok\nID 2 no"),
+      { outputsPerInput: [2] },
+    ],
     ["without an output before the first fault", "", "billed k1\nERROR k2\nbilled k3"],
   ])("is a gap %s", async ([, early, late, options]) => {
     expect(await gapsOf(early, late, options)).toMatchObject([{ kind: "new-form", inputs: [1] }]);
@@ -331,7 +417,27 @@ describe("the form of a line", () => {
     ["numbers differ", "[worker-1] 7,2.5 billed k1", "[worker-12] 1,200,-3 billed k2"],
     ["times differ", "Sun Jan 31 11:59 PM (9 ms) billed k1", "Mon Feb 1 12:00 AM (2 s) billed k2"],
     ["a hash has no digit", "3fa9c0d1|k1", "fadebeca|k2"],
-    ["the words after the id differ", "k1 alice", "k2 bob"],
+    ["one early output cannot show that a word is fixed", "k1 alice", "k2 bob"],
+    ["early outputs differ in that word", "k1 paid by alice\nk3 paid by bob", "k2 paid by carol"],
+    ["an attempt's number differs", ...forms("ID paid, attempt 1", "ID paid, attempt 2")],
+    [
+      "a host differs",
+      ...forms('{"id":"ID","hostName":"alpha.local"}', '{"id":"ID","hostName":"beta"}'),
+    ],
+    ["an instance differs", ...forms("instance=alpha paid ID", "instance=beta paid ID")],
+    ["a constant differs", ...forms('["ID",true,null]', '["ID",false,"retried"]')],
+    ["a field is optional", '{"id":"k1","coupon":"x"}\n{"id":"k3"}', '{"id":"k2","note":"late"}'],
+    [
+      "kinds change their order",
+      ...forms("ID held\nID paid", "ID paid\nID held"),
+      { outputsPerInput: [2] },
+    ],
+    ["an output is missing", ...forms("ID held\nID paid", "ID held"), { outputsPerInput: [2] }],
+    [
+      "one output is enough",
+      ...forms("ID held\nID paid", "ID held"),
+      { outputsPerInput: ["varies"] },
+    ],
     ["a batch is larger", "billed k1", "billed k2, and k3"],
     ["it is JSON", '{"id":"k1"}', '{"retried":true,"id":"k2"}'],
     ["a second output is slow", "got k1", "paid k1", { outputsPerInput: [2] }],
@@ -433,6 +539,52 @@ describe("file sink", () => {
     writeFileSync(path, lines);
     expect((await finalSink()).gaps).toEqual(gaps);
   });
+
+  test.for([undefined, 2])(
+    "reads one JSON array by its elements, with the indent %s",
+    async (indent) => {
+      const write = (...rows: string[][]) => {
+        writeFileSync(
+          `${path}.new`,
+          JSON.stringify(
+            rows.map(([id, leg]) => ({ id, leg })),
+            null,
+            indent,
+          ),
+        );
+        renameSync(`${path}.new`, path);
+      };
+      const { tracker, accept, pollLater } = await prepare({ ...options(), outputsPerInput: [2] });
+      accept("k1", "k2");
+      write(["k1", "debit"]);
+      await pollLater();
+      write(["k1", "debit"], ["k1", "credit"], ["k2", "debit"]);
+      expect(await pollLater()).toMatchObject({ arrivedCount: 1 });
+      const sink = (await finish(tracker)).sinks[0]!;
+      expect([sink.finalCount(0), sink.finalCount(1), sink.contents!.gaps]).toEqual([2, 1, []]);
+    },
+  );
+
+  test("has a gap for an id that its JSON array had before the run", async () => {
+    writeFileSync(path, '["a"]');
+    const { accept, finalSink } = await prepare(options());
+    accept("a", "b");
+    writeFileSync(path, '["a","b"]');
+    expect((await finalSink()).gaps).toEqual([{ kind: "old-rows", inputs: [0] }]);
+  });
+
+  test.for(['{"id":"ID"}', '["ID"]', "[17] ID"])(
+    "keeps the order of lines such as %s",
+    async (line) => {
+      const { accept, pollLater, finalSink } = await prepare(options());
+      accept("a", "b");
+      appendFileSync(path, `${line.replace("ID", "a")}\n`);
+      await pollLater();
+      appendFileSync(path, `${line.replace("ID", "b")}\n`);
+      expect((await pollLater()).sinks[0]!.seenCount(0)).toBe(1);
+      expect(await finalSink()).toMatchObject({ inputs: [0, 1], partitions: [0, 0] });
+    },
+  );
 
   test("has a gap if ids may be in a rotated file", async () => {
     const { accept, pollLater, finalSink } = await prepare(options());
