@@ -8,6 +8,8 @@ export class DiskError extends Error {
   readonly path: string;
   /** The name of the Disk or DiskFile operation that failed. */
   readonly operation: string;
+  /** Whether the error counts as a failed disk even if its code is that of a temporary shortage. `MonitoredDisk` sets it. */
+  isFinal = false;
 
   constructor(code: string, path: string, operation: string, options?: ErrorOptions) {
     super(`${operation} ${path}: ${code}`, options);
@@ -17,7 +19,8 @@ export class DiskError extends Error {
   }
 }
 
-const NO_SPACE: readonly string[] = ["ENOSPC", "EDQUOT", "EFBIG"];
+/** The error codes of a full disk. */
+export const NO_SPACE: readonly string[] = ["ENOSPC", "EDQUOT", "EFBIG"];
 
 /**
  * Whether `error` is an out-of-space error that clears once space is freed. A failed fsync never
@@ -30,10 +33,11 @@ export function isOutOfSpace(error: DiskError): boolean {
 
 /**
  * Whether the error is a temporary lack of disk space or file descriptors. A failed fsync or close
- * never qualifies.
+ * never qualifies, and neither does an error that `isFinal`.
  */
 export function isResourceExhausted(error: DiskError): boolean {
-  return !mayHaveLostWrites(error) && [...NO_SPACE, "EMFILE", "ENFILE"].includes(error.code);
+  if (error.isFinal || mayHaveLostWrites(error)) return false;
+  return [...NO_SPACE, "EMFILE", "ENFILE"].includes(error.code);
 }
 
 /**

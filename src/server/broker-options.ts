@@ -46,11 +46,13 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
     producerIdExpirationMs: () => config["producer.id.expiration.ms"],
     producerIdExpirationCheckIntervalMs: config["producer.id.expiration.check.interval.ms"],
     tailCacheBytes: config["holdfast.tail.cache.bytes"].value,
-    // An emulated page cache would keep the reserve in memory, where it reserves nothing.
+    // An emulated page cache would keep the reserve in memory, where it reserves nothing. A
+    // directory that goes offline when it is full has no use for one.
     reserveBytes:
-      config["holdfast.disk.page.cache"] === "os"
+      config["holdfast.disk.page.cache"] === "os" && !switchesOf(config).failsOnFullDisk
         ? config["holdfast.log.dir.reserve.bytes"].value
         : 0,
+    ignoresReadErrors: switchesOf(config).ignoresReadErrors,
     retentionCheckIntervalMs: config["log.retention.check.interval.ms"].value,
     initialTaskDelayMs: config["log.initial.task.delay.ms"].value,
     flushSchedulerIntervalMs: switchesOf(config).needsFlushScheduler

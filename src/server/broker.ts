@@ -132,6 +132,7 @@ export interface BrokerHost {
    * Called when the metadata log of a node in a multi-node cluster has failed permanently, or
    * belongs to a second quorum. The process must exit without a clean shutdown: with stale metadata
    * it would keep acting as leader of partitions that have moved (rule `fsync-failure-is-final`).
+   * The switch `exitsWithoutLogDirectory` adds single nodes, and the failure of all of log.dirs.
    */
   readonly onMetadataLost?: (error: Error) => void;
   /**
@@ -215,6 +216,7 @@ class NodeBroker implements Broker {
     const disk = new MonitoredDisk(ports.disk, {
       // Background fsyncs would make an emulated power loss take less than it takes from Kafka.
       writeBehindBytes: config["holdfast.disk.page.cache"] === "os" ? WRITE_BEHIND_BYTES : Infinity,
+      failsOnFullDisk: switchesOf(config).failsOnFullDisk,
       // Until the log manager is open, it handles the errors of its own calls, and there are no others.
       onFailure: (directory, error) => this.#logs?.onDiskFailure(directory, error),
     });
@@ -534,7 +536,11 @@ class NodeBroker implements Broker {
       this.#flushTimes.record(elapsedMs, clock.nowMs());
     const dependencies = { disk, clock, logger, timers, offload, copyThrottle, recordFlushTime };
     const logs = await LogManager.open(
-      { ...dependencies, random: random.fork("logs") },
+      {
+        ...dependencies,
+        random: random.fork("logs"),
+        onOffline: (error) => this.#onOffline(error),
+      },
       { ...logManagerOptionsOf(this.#config), ...this.#host.limits, remembersVanishedLogs: true },
     );
     this.#logs = logs;
@@ -581,10 +587,18 @@ class NodeBroker implements Broker {
     return node;
   }
 
+  /** Kafka also exits when none of log.dirs is left, even if the metadata log has its own directory. */
+  #onOffline(error: Error): void {
+    const isLast = this.#logs?.directories.every(({ isOnline }) => !isOnline) === true;
+    if (isLast && switchesOf(this.#config).exitsWithoutLogDirectory) this.#onMetadataLost(error);
+  }
+
   #onMetadataLost(error: Error): void {
-    if (this.#closing !== null) return;
-    if (peerOptionsOf(this.#config) === null && this.#host.stopsAsSingleNode !== true) return;
-    this.#host.onMetadataLost?.(error);
+    const mustExit =
+      peerOptionsOf(this.#config) !== null ||
+      this.#host.stopsAsSingleNode === true ||
+      switchesOf(this.#config).exitsWithoutLogDirectory;
+    if (mustExit && this.#closing === null) this.#host.onMetadataLost?.(error);
   }
 
   #openReplicas(logs: LogManager, { peers, ...node }: NodeMetadata): ReplicaManager {

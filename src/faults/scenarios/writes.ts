@@ -1,4 +1,4 @@
-// Scenarios in which writes fail or are slow although every node keeps running.
+// Scenarios in which writes fail or are slow although no node is killed or stopped.
 import {
   failDisk,
   FETCHES,
@@ -102,6 +102,8 @@ export const FULL_DISK: Scenario = {
     await failDisk(run, write, { kind: "error", code: "ENOSPC" });
     run.log(`Node ${write.leader} had no disk space for ${partitionOf(write)}.`);
     await run.allowTraffic(FULL_DISK_MS);
+    // In the kafka profile, the leader has exited, and is replaced only when its session expires.
+    await run.waitForFailover(write);
   },
 };
 

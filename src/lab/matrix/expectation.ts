@@ -89,8 +89,9 @@ const OUTCOMES: Readonly<Record<CellFaultKind, (state: State, fault: CellFault) 
     return isAlone ? { ...outcome, availability: "continues" } : outcome;
   },
   "leader-pause": (state) => withoutLeader(state, ISOLATION),
-  // Any write shows that the log directory is full, so a leader resigns even if it gets none itself.
-  "full-disk": afterResignation,
+  // Any write shows that the log directory is full, so a leader resigns, or Kafka's exits, even if it gets none itself.
+  "full-disk": (state) =>
+    state.profile === "kafka" ? withoutLeader(state, CLEAN_STOP) : afterResignation(state),
   // The unsynced data counts as lost (rule `fsync-failure-is-final`).
   "fsync-error": (state) => withoutLeader(state, POWER_LOSS),
   "bit-flip": afterCorruption,
@@ -135,12 +136,8 @@ function withoutLeader(state: State, { losesUnsynced, isIsolated }: LeaderLoss):
   return losesUnsynced && !isRestored ? afterLosingUnsynced(state) : noLoss("stops");
 }
 
-/**
- * Predicts the outcome when the leader resigns but stays up. Only with the kafka profile can this
- * cause an unclean election.
- */
+/** Predicts the outcome when the leader resigns but stays up, which causes no unclean election. */
 function afterResignation(state: State): Expectation {
-  if (state.profile === "kafka") return withoutLeader(state, CLEAN_STOP);
   const config = { ...state.config, isUncleanElectionEnabled: false };
   return withoutLeader({ ...state, config }, CLEAN_STOP);
 }

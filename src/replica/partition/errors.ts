@@ -1,11 +1,13 @@
 import { DiskError } from "../../base/disk.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { IgnoredReadError } from "../../storage/log/reads.ts";
 
 /**
  * Converts an error from a partition read or write into the KafkaError for the client. Anything
  * other than a KafkaError or DiskError is a bug and is rethrown.
  */
 export function toKafkaError(error: unknown): KafkaError {
+  if (error instanceof IgnoredReadError) return new KafkaError("UNKNOWN_SERVER_ERROR");
   if (error instanceof KafkaError) return error;
   if (error instanceof DiskError) {
     return new KafkaError("KAFKA_STORAGE_ERROR", undefined, { cause: error });

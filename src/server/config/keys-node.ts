@@ -224,7 +224,7 @@ export const HOLDFAST_KEYS = {
     16777216,
     { min: 0 },
     "The disk space that each log directory sets aside, so that retention and deletions work on a full disk. It takes at most " +
-      "1/16 of the file system. There is no reserve with 0, or with an emulated page cache.",
+      "1/16 of the file system. There is no reserve with 0, with an emulated page cache, or in the kafka profile.",
   ),
   "holdfast.tail.cache.bytes": long(
     67108864,

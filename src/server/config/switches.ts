@@ -77,7 +77,7 @@ export const KAFKA_SWITCHES = {
     on: "The first replica to return is elected",
   },
   handsOverUncleanly: {
-    situation: "The last in-sync replica's disk is full",
+    situation: "The last in-sync replica cannot open its log",
     off: "No unclean election follows",
     on: "An unclean election follows, if enabled",
   },
@@ -98,6 +98,21 @@ export const KAFKA_SWITCHES = {
   },
 
   // Replication and storage
+  failsOnFullDisk: {
+    situation: "A disk is full, or a log directory hits the open file limit",
+    off: "The node keeps running. The replica hands over leadership and leaves the ISR, or the partition [resumes when space is free](../broker/recovery.md#if-a-disk-is-full)",
+    on: "The log directory is offline until a restart, so a second fault meets fewer replicas",
+  },
+  exitsWithoutLogDirectory: {
+    situation: "The metadata log's directory goes offline, or the last one of `log.dirs`",
+    off: "The node exits only for the metadata log's, and only if the cluster has other nodes",
+    on: "The node exits",
+  },
+  ignoresReadErrors: {
+    situation: "A read of a segment fails (EIO)",
+    off: "The client gets `KAFKA_STORAGE_ERROR`, and the partition's leadership moves. The file is not repaired, so replace the disk",
+    on: "The client gets `UNKNOWN_SERVER_ERROR`. The leader keeps its role, and its log directory stays online",
+  },
   waitsForFetch: {
     situation: "A follower is slow or paused",
     off: "The leader keeps sending, so `acks=1` records survive its crash if they arrive before the failover",

@@ -260,8 +260,8 @@ class ProcessLifecycle {
     else
       logger.fatal(
         { error },
-        "Exiting: the log directory that holds the metadata log has failed, so this node can no longer " +
-          "follow the cluster metadata. Check the disk, then restart the node.",
+        "Exiting: the log directory that holds the metadata log has failed, or all of log.dirs " +
+          "have. Check the disk, then restart the node.",
       );
     await this.#exit(EXIT_CODES.fatal);
   }

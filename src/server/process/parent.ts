@@ -40,6 +40,8 @@ export interface NodeView {
   readonly failedChecks: readonly string[];
   /** Whether the node applies no metadata changes, because it cannot write its metadata log. Only Holdfast reports it. */
   readonly hasMetadataLogFailed?: boolean;
+  /** Whether a log directory is offline, which only a restart ends. Only Holdfast reports it. */
+  readonly hasOfflineDirectory?: boolean;
   /** One sentence for each problem that leaves the node ready, such as a full disk. Only Holdfast reports them. */
   readonly degradedChecks?: readonly string[];
 }

@@ -196,6 +196,7 @@ function viewOf(broker: Broker): NodeView | null {
       ),
     failedChecks: checks.flatMap(({ status, detail }) => (status === "failed" ? detail : [])),
     hasMetadataLogFailed: hasFailed,
+    hasOfflineDirectory: broker.offlineDirectories.length > 0,
     degradedChecks: checks.flatMap(({ status, detail }) => (status === "degraded" ? detail : [])),
   };
 }

@@ -1,4 +1,4 @@
-import { DiskError, isOutOfSpace } from "../../base/disk.ts";
+import { DiskError, isOutOfSpace, mayHaveLostWrites, NO_SPACE } from "../../base/disk.ts";
 
 /** The reason why a log directory cannot be used. */
 export type DirectoryErrorCode =
@@ -32,6 +32,11 @@ export class DirectoryError extends Error {
   get isDiskFailure(): boolean {
     return this.code === "NO_SPACE" || this.code === "NOT_WRITABLE";
   }
+
+  /** Whether the directory may be opened again once its disk has space. */
+  get awaitsSpace(): boolean {
+    return this.cause instanceof DiskError && isOutOfSpace(this.cause);
+  }
 }
 
 /**
@@ -55,7 +60,7 @@ export function asDirectoryError(directory: string, error: unknown): unknown {
       { cause: error },
     );
   }
-  if (isOutOfSpace(error)) {
+  if (NO_SPACE.includes(error.code) && !mayHaveLostWrites(error)) {
     return new DirectoryError(
       "NO_SPACE",
       `log directory ${directory} cannot be opened because the disk is full (${error.message}): free up disk space`,

@@ -108,7 +108,7 @@ export class Log {
     this.#config = options.config;
     const tailCache = dependencies.tailCache ?? new TailCache({ capacityBytes: 0 });
     this.#tail = tailCache.open(() => this.writtenEndOffset);
-    this.#reads = new LogReads(dependencies.clock, this, this.#tail);
+    this.#reads = new LogReads(dependencies.clock, this, this.#tail, options.ignoresReadErrors);
     this.#state = this.#newState(recovered, {
       logStartOffset: options.logStartOffset ?? 0,
       isDirectoryDurable: options.isClean === true && recovered.segments.length > 0,

@@ -42,6 +42,13 @@ export interface ReadableLog {
 }
 
 /**
+ * A failed read that has no consequence for the log or its leader, and that a client gets as
+ * UNKNOWN_SERVER_ERROR. Kafka's RecordBatchIterator wraps the IOException in a KafkaException, so
+ * the handler that takes a log directory offline does not see it.
+ */
+export class IgnoredReadError extends KafkaError {}
+
+/**
  * The read path of a log: fetches, timestamp lookups and aborted transaction lookups. See the Log
  * methods of the same names for their contracts.
  */
@@ -49,12 +56,14 @@ export class LogReads {
   readonly #clock: Clock;
   readonly #log: ReadableLog;
   readonly #tail: LogTail;
+  readonly #ignoresErrors: boolean;
   #lastReadErrorMs = -Infinity;
 
-  constructor(clock: Clock, log: ReadableLog, tail: LogTail) {
+  constructor(clock: Clock, log: ReadableLog, tail: LogTail, ignoresErrors = false) {
     this.#clock = clock;
     this.#log = log;
     this.#tail = tail;
+    this.#ignoresErrors = ignoresErrors;
   }
 
   get hasRecentReadError(): boolean {
@@ -249,11 +258,17 @@ export class LogReads {
         // segments.
         if (list !== this.#log.segments.list) continue;
         this.#log.ensureUsable();
-        if (!isResourceExhausted(error)) this.#lastReadErrorMs = this.#clock.nowMs();
-        throw new KafkaError("KAFKA_STORAGE_ERROR", `failed to read the log: ${error.message}`, {
-          cause: error,
-        });
+        throw this.#onReadError(error);
       }
     }
+  }
+
+  /** Records a failed read, and returns the error for its caller. */
+  #onReadError(cause: DiskError): KafkaError {
+    const message = `failed to read the log: ${cause.message}`;
+    if (this.#ignoresErrors && !isNotFound(cause))
+      return new IgnoredReadError("KAFKA_STORAGE_ERROR", message, { cause });
+    if (!isResourceExhausted(cause)) this.#lastReadErrorMs = this.#clock.nowMs();
+    return new KafkaError("KAFKA_STORAGE_ERROR", message, { cause });
   }
 }

@@ -156,6 +156,8 @@ export interface LogOptions {
    * Raft counts every record that it finds at startup as durable.
    */
   readonly allowsUnflushedRecovery?: boolean;
+  /** Whether a failed read throws IgnoredReadError, and leaves `Log.hasRecentReadError` false. Default: false. */
+  readonly ignoresReadErrors?: boolean;
   /** The topic id, written to `partition.metadata` when the first write creates the directory. */
   readonly topicId?: Uuid;
   /**

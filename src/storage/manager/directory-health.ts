@@ -16,8 +16,8 @@ import type { LogDirectory } from "./log-directory.ts";
 export const PROBE_INTERVAL_MS = 1_000;
 /** Min free space at which recovery is attempted. With less, the next write would fail again. */
 const MIN_USABLE_BYTES = 64 * 1024;
-/** Error codes that do not indicate a faulty disk, unless an fsync or close fails with them. */
-const HARMLESS_CODES: ReadonlySet<string> = new Set(["EUCLEAN", "EMFILE", "ENFILE"]);
+/** The error code of one corrupt file. It indicates no faulty disk, unless an fsync or close fails with it. */
+const CORRUPT_FILE = "EUCLEAN";
 
 /** The part of a log that takes part in its log directory's failure and recovery. */
 export interface DirectoryLog {
@@ -35,6 +35,8 @@ export interface DirectoryHealthDependencies {
   /** Rewrites the directory's checkpoint files once space is available again. Throws DiskError. */
   readonly rewrite: (directory: LogDirectory) => Promise<void>;
   readonly onRecovered: () => void;
+  /** Called when a directory has gone offline, and its logs have failed. */
+  readonly onOffline?: (error: DiskError) => void;
 }
 
 /**
@@ -77,7 +79,7 @@ export class DirectoryHealth {
   failed(directory: LogDirectory, error: DiskError): void {
     if (directory.failure !== null) return;
     if (isResourceExhausted(error)) this.#becomeFull(directory, error);
-    else if (mayHaveLostWrites(error) || !HARMLESS_CODES.has(error.code)) {
+    else if (mayHaveLostWrites(error) || error.code !== CORRUPT_FILE) {
       this.#becomeOffline(directory, error);
     }
   }
@@ -124,6 +126,7 @@ export class DirectoryHealth {
         "Check the disk, then restart the broker",
     );
     for (const log of this.#dependencies.logsOf(directory)) log.fail(error);
+    this.#dependencies.onOffline?.(error);
   }
 
   #becomeFull(directory: LogDirectory, error: DiskError): void {

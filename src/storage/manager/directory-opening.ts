@@ -61,10 +61,9 @@ export async function openDirectories(
       const isDiskError = directoryError instanceof DirectoryError && directoryError.isDiskFailure;
       if (!isDiskError || path === metadataPath) throw directoryError;
       unusable.push({ path, error: directoryError });
-      const remedy =
-        directoryError.code === "NO_SPACE"
-          ? "Free up disk space and it will come online automatically"
-          : "Check the disk, then restart the broker";
+      const remedy = directoryError.awaitsSpace
+        ? "Free up disk space and it will come online automatically"
+        : "Check the disk, then restart the broker";
       dependencies.logger.error(
         { directory: path, error: directoryError },
         "Failed to open log directory; its partitions are offline. The " +

@@ -553,6 +553,7 @@ export class LogManager {
         topicId: id.topicId,
         replicaRole: this.#roleOf(id),
         allowsUnflushedRecovery: true,
+        ignoresReadErrors: this.#options.ignoresReadErrors === true,
         isDiskFull: () => directory.reserve.isInUse,
         onFailure: (error) => this.#health.failed(directory, error),
         beforeTruncation: (limits) => directory.checkpoints.lower(id, limits),

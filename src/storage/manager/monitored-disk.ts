@@ -24,6 +24,8 @@ export const WRITE_BEHIND_BYTES = 2 * 1024 * 1024;
 export interface MonitoredDiskOptions {
   /** The amount of unsynced data at which a file is fsynced in the background. Infinity disables it. */
   readonly writeBehindBytes: number;
+  /** Whether failed writes are `DiskError.isFinal`, so that all callers handle ENOSPC like EIO, as Kafka does. */
+  readonly failsOnFullDisk?: boolean;
   /** Receives each failed fsync or close, before its caller does. `directory` is as passed to `lock`. */
   readonly onFailure: (directory: string, error: DiskError) => void;
 }
@@ -92,13 +94,15 @@ export class MonitoredDisk implements Disk {
   }
 
   lock(directory: string): Promise<DiskLock> {
-    const { writeBehindBytes, onFailure } = this.#options;
+    const { writeBehindBytes, failsOnFullDisk, onFailure } = this.#options;
     const report = (error: unknown): void => {
       if (error instanceof DiskError && mayHaveLostWrites(error)) onFailure(directory, error);
     };
-    const writes = new PendingWrites();
+    const writes = new PendingWrites((error) => {
+      if (failsOnFullDisk === true && error instanceof DiskError) error.isFinal = true;
+    });
     this.#directories.set(directory, { writeBehindBytes, report, writes, isWritingBehind: false });
-    return this.#inner.lock(directory);
+    return writes.track(this.#inner.lock(directory));
   }
 
   #track<T>(path: string, write: Promise<T>): Promise<T> {
@@ -125,8 +129,14 @@ interface MonitoredDirectory {
 
 /** The writes in flight in one log directory, numbered in the order in which they began. */
 class PendingWrites {
+  /** Receives the error of each failed write, before its caller does. */
+  readonly onError: (error: unknown) => void;
   readonly #ids = new Set<number>();
   #lastId = 0;
+
+  constructor(onError: (error: unknown) => void) {
+    this.onError = onError;
+  }
 
   get oldestId(): number | null {
     const [oldestId = null] = this.#ids;
@@ -139,7 +149,10 @@ class PendingWrites {
     const id = this.#lastId;
     this.#ids.add(id);
     const remove = (): boolean => this.#ids.delete(id);
-    write.then(remove, remove);
+    write.then(remove, (error: unknown) => {
+      remove();
+      this.onError(error);
+    });
     return write;
   }
 }
@@ -174,7 +187,12 @@ class MonitoredFile implements DiskFile {
   }
 
   tryWritev(buffers: readonly Uint8Array[], position: number): boolean {
-    if (this.#inner.tryWritev?.(buffers, position) !== true) return false;
+    try {
+      if (this.#inner.tryWritev?.(buffers, position) !== true) return false;
+    } catch (error) {
+      this.#directory.writes.onError(error);
+      throw error;
+    }
     this.#afterWrite(buffers);
     return true;
   }

@@ -1,5 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
-import type { Disk } from "../../base/disk.ts";
+import type { Disk, DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
@@ -20,6 +20,8 @@ export interface LogManagerDependencies {
   readonly copyThrottle?: CopyThrottle;
   /** Called with the duration of each successful fsync of a partition's log, in milliseconds. */
   readonly recordFlushTime?: (elapsedMs: number) => void;
+  /** Called when a log directory has gone offline. */
+  readonly onOffline?: (error: DiskError) => void;
 }
 
 /** The broker configs of the LogManager. */
@@ -49,6 +51,8 @@ export interface LogManagerOptions {
   readonly tailCacheBytes?: number;
   /** holdfast.log.dir.reserve.bytes. Default: 0, which disables the reserve. */
   readonly reserveBytes?: number;
+  /** See `LogOptions.ignoresReadErrors`. */
+  readonly ignoresReadErrors?: boolean;
   /** log.retention.check.interval.ms. Default: 300000. */
   readonly retentionCheckIntervalMs?: number;
   /** log.initial.task.delay.ms. Default: 30000. */

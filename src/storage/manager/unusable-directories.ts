@@ -63,7 +63,7 @@ export class UnusableDirectories {
       onOpened(opened);
     } catch (error) {
       if (!(error instanceof DirectoryError)) throw error;
-      if (error.code === "NO_SPACE") return;
+      if (error.awaitsSpace) return;
       this.#list = [...others, { path, error }];
       logger.error(
         { directory: path, error },
@@ -74,5 +74,5 @@ export class UnusableDirectories {
 }
 
 function isFull({ error }: UnusableDirectory): boolean {
-  return error.code === "NO_SPACE";
+  return error.awaitsSpace;
 }

@@ -44,7 +44,7 @@ function inspect(container: string, format: string): Promise<string> {
   return docker("inspect", "--format", format, container).then((text) => text.trim());
 }
 
-// No container here names a profile, so each has the image's default, the kafka profile.
+// A container that names no profile has the image's default, the kafka profile.
 describe.skipIf(inject("dockerProblem") !== "")("Docker image", () => {
   test("runs without config as a non-root user, becomes healthy, and keeps its data after a kill", async () => {
     await withContainer([], async (container, bootstrap) => {
@@ -139,9 +139,10 @@ describe.skipIf(inject("dockerProblem") !== "")("Docker image", () => {
     },
   );
 
-  test("stops acknowledging on a full volume, resumes when space is freed, and loses nothing", async () => {
+  test("with the durable profile, stops acknowledging on a full volume, resumes when space is freed, and loses nothing", async () => {
     const small = `type=tmpfs,destination=${DATA},tmpfs-size=33554432,tmpfs-mode=1777`;
-    await withContainer(["--mount", small], async (container, bootstrap) => {
+    const options = ["--mount", small, "--env", "KAFKA_HOLDFAST_PROFILE=durable"];
+    await withContainer(options, async (container, bootstrap) => {
       const producer = spawnPython("test/e2e/kill/producer.py", bootstrap, TOPIC, "500");
       const acks = new AckLog(producer);
       try {

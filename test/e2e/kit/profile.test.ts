@@ -4,10 +4,21 @@ import { parseAddress } from "../../../src/base/address.ts";
 import { Connection } from "../../../src/client/connection.ts";
 import { type ClusterNode, startCluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
+import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { textWith } from "../../support/cli.ts";
 import { startNodes } from "../../support/clusters.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
-import { brokersAt, FAST_FAILOVER, partitionAt, send, valuesIn, withAdmin } from "./kafkajs.ts";
+import {
+  brokersAt,
+  FAST_FAILOVER,
+  partitionAt,
+  send,
+  sendOnce,
+  valuesIn,
+  withAdmin,
+} from "./kafkajs.ts";
 
 test("the kafka profile is reported to clients, does not fsync, and lists no fenced broker", async () => {
   await using cluster = await startCluster({
@@ -72,19 +83,7 @@ test.for([
     await using cluster = await startCluster({ profile, nodes: 1, topics: { orders: {} } });
     // Each batch has 400 bytes.
     for (const letter of "abc") await send(cluster, "orders", letter.repeat(330));
-    const connection = await Connection.open(parseAddress(cluster.node(1).address)!, {
-      clientId: "reader",
-      timeoutMs: 60_000,
-    });
-    onTestFinished(() => connection.close());
-    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }];
-    const { responses } = await connection.send(APIS.fetch, 12, {
-      maxWaitMs: 0,
-      minBytes: 1,
-      topics: [{ topic: "orders", partitions }],
-      forgottenTopicsData: [],
-    });
-    expect(responses[0]?.partitions[0]?.records).toHaveLength(sizeBytes);
+    expect((await fetchOrders(cluster.node(1))).records).toHaveLength(sizeBytes);
     expect(await cluster.audit()).toMatchObject({ ok: true, totals: { stored: 3, delivered: 2 } });
   },
 );
@@ -98,6 +97,93 @@ test("with the kafka profile, a broker also names the others as the controller",
   await using cluster = await startCluster({ profile: "kafka" });
   await until(async () => (await controllersAt(cluster.node(1))).size === 3, "all three are named");
 });
+
+const FULL = { fault: { kind: "error", code: "ENOSPC" }, operation: "writev" } as const;
+
+test("with the kafka profile, the scenario full-disk crashes the leader, and restarts it after the failover", async () => {
+  await using cluster = await startCluster({
+    config: FAST_FAILOVER,
+    topics: { orders: { replicas: [1, 2, 3] } },
+  });
+  const { pid } = cluster.node(1);
+  const traffic = cluster.keepSending("orders", (id) => send(cluster, "orders", id));
+  await traffic.waitForAcks(1);
+  const { steps } = await cluster.scenario("full-disk");
+  expect(await cluster.node(1).logs()).toMatch(/Exiting: .*ENOSPC|ENOSPC.*Exiting: /);
+  expect(steps.at(-1)).toMatch(/^Node [23] became the leader/);
+  expect(cluster.node(1).state).toBe("running");
+  expect(cluster.node(1).pid).not.toBe(pid);
+  expect(await traffic.stop()).toMatchObject({ lost: [] });
+  expect(await cluster.audit()).toMatchObject({ ok: true });
+});
+
+test("with the kafka profile, a full log directory stays offline until a restart, and the last one ends the node", () =>
+  withTemporaryFolder(async (folder) => {
+    const config = {
+      "metadata.log.dir": `${folder}/metadata`,
+      "log.dirs": `${folder}/a,${folder}/b`,
+    };
+    await using cluster = await startCluster({
+      nodes: [{ config }],
+      topics: { orders: { partitions: 1 }, invoices: { partitions: 1 } },
+    });
+    const node = cluster.node(1);
+    const { pid } = node;
+
+    // The node outlives this fault, and the scenario restarts it all the same.
+    const traffic = cluster.keepSending("orders", (id) => send(cluster, "orders", id));
+    await cluster.scenario("full-disk");
+    expect(await traffic.stop()).toMatchObject({ lost: [] });
+    expect(await node.logs()).not.toContain("Exiting");
+    expect(node.pid).not.toBe(pid);
+
+    await node.injectDiskFault({ ...FULL, path: "orders-0/*.log" });
+    await expect(sendOnce(node, "orders", "rejected")).rejects.toThrow();
+    await sendOnce(node, "invoices", "accepted");
+    await node.injectDiskFault({ ...FULL, path: "invoices-0/*.log" });
+    await expect(sendOnce(node, "invoices", "rejected")).rejects.toThrow();
+    await until(() => node.state === "crashed", "the node has exited");
+  }));
+
+test("with the kafka profile, a single node survives a failed read, but not a full disk", async () => {
+  await using cluster = await startCluster({
+    nodes: 1,
+    topics: { orders: { partitions: 1 } },
+    config: { ...FAST_FAILOVER, "holdfast.tail.cache.bytes": 0 },
+  });
+  const node = cluster.node(1);
+  await sendOnce(node, "orders", "a");
+  const path = "orders-0/*.log";
+  await node.injectDiskFault({ fault: { kind: "error" }, operation: "read", path });
+  expect(errorName((await fetchOrders(node)).errorCode)).toBe("UNKNOWN_SERVER_ERROR");
+  expect(await valuesIn(cluster, "orders")).toEqual(["a"]);
+
+  const full = await node.injectDiskFault({ ...FULL, sticky: true });
+  await expect(sendOnce(node, "orders", "rejected")).rejects.toThrow();
+  await until(() => node.state === "crashed", "the node has exited");
+  await expect(node.start()).rejects.toMatchObject({
+    code: "START_FAILED",
+    message: textWith("ENOSPC"),
+  });
+  await full.remove();
+  await node.start();
+  expect(await valuesIn(cluster, "orders")).toEqual(["a"]);
+});
+
+/** Fetches up to 1,000 bytes from the start of orders-0. */
+async function fetchOrders(node: ClusterNode) {
+  const options = { clientId: "reader", timeoutMs: 60_000 };
+  const connection = await Connection.open(parseAddress(node.address)!, options);
+  onTestFinished(() => connection.close());
+  const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }];
+  const { responses } = await connection.send(APIS.fetch, 12, {
+    maxWaitMs: 0,
+    minBytes: 1,
+    topics: [{ topic: "orders", partitions }],
+    forgottenTopicsData: [],
+  });
+  return responses[0]!.partitions[0]!;
+}
 
 /** Returns the controller ids in 20 Metadata and 20 DescribeCluster responses of a node. */
 async function controllersAt(node: ClusterNode): Promise<Set<number>> {

@@ -18,7 +18,7 @@ const NO_LAG_LIMIT_MS = 86_400_000;
 
 async function run(
   script: (world: ClusterWorld) => Promise<void>,
-  { minIsr = 2, lagMaxMs = 2_000, nodeConfig = {} } = {},
+  { minIsr = 2, lagMaxMs = 2_000 } = {},
 ): Promise<void> {
   const random = new SeededRandom("full disk");
   const config = { "min.insync.replicas": `${minIsr}` };
@@ -31,7 +31,6 @@ async function run(
       "log.initial.task.delay.ms": "0",
       "log.retention.check.interval.ms": "500",
       "replica.lag.time.max.ms": `${lagMaxMs}`,
-      ...nodeConfig,
     },
   });
   await runScript(world, random, async () => {
@@ -140,11 +139,8 @@ async function timeWrite(world: ClusterWorld): Promise<number> {
   return world.clock.wallMs - startMs;
 }
 
-describe.each(["holdfast", "kafka"])("with holdfast.failure.handling=%s", (handling) => {
-  const options = {
-    lagMaxMs: NO_LAG_LIMIT_MS,
-    nodeConfig: { "holdfast.failure.handling": handling },
-  };
+describe("without a limit on the lag of followers", () => {
+  const options = { lagMaxMs: NO_LAG_LIMIT_MS };
 
   test("a follower whose writes keep failing leaves the ISR at once, and rejoins once it has space", () =>
     run(async (world) => {

@@ -4,7 +4,7 @@ import { failureHandlingOf, type Profile, PROFILES } from "../../../src/server/c
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import { DISK_FULL } from "../../../src/sim/cluster/disk-rules.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { leaderOf, logOf, offsetsOn, write } from "./support/three-brokers.ts";
+import { expectEverywhere, leaderOf, logOf, offsetsOn, write } from "./support/three-brokers.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 // What loses records on Kafka must lose them with the kafka profile.
@@ -12,6 +12,10 @@ import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 const FOLLOWERS = [2, 3];
 /** Ample time for a leader to resign. */
 const RESIGNATION_MS = 5_000;
+/** The time between two attempts of a leader to resign. */
+const RESIGNATION_BACKOFF_MS = 30_000;
+/** Ample time for the controller to fence a broker that has exited. */
+const SESSION_EXPIRY_MS = 12_000;
 
 describe.for(PROFILES)("with the %s profile", { timeout: 60_000 }, (profile) => {
   const isKafka = profile === "kafka";
@@ -32,6 +36,34 @@ describe.for(PROFILES)("with the %s profile", { timeout: 60_000 }, (profile) => 
       expect(await offsetsOn(world, leaderOf(world))).toEqual(isKafka ? [0, 1] : [0, 1, 2, 3]);
     }));
 
+  test(`a leader whose disk is full ${isKafka ? "exits" : "hands over, and rejoins once it has space"}`, () =>
+    run(profile, async (world) => {
+      await write(world, ["a"]);
+      const leader = world.node(1);
+      const { faults } = leader.process!;
+      faults.setRules(DISK_FULL.map((rule) => ({ ...rule, path: `${PARTITION.topic}-0/*.log` })));
+      await expect(write(world, ["b"])).rejects.toMatchObject({ errorName: "KAFKA_STORAGE_ERROR" });
+      expect(leader.isRunning).toBe(!isKafka);
+      await untilSecondLeads(world);
+      faults.setRules([]);
+      if (isKafka) world.start(leader);
+      await expectEverywhere(world, [0]);
+    }));
+
+  test(`a leader that cannot read its log ${isKafka ? "stays the leader" : "hands over"}`, () =>
+    run(profile, async (world) => {
+      await write(world, ["a"]);
+      const { faults } = world.node(1).process!;
+      const fault = { kind: "error", code: "EIO" } as const;
+      const path = `${PARTITION.topic}-0/*.log`;
+      faults.setRules([{ operations: ["read"], path, times: Infinity, fault }]);
+      expect(await offsetsOn(world, world.node(1))).toEqual([]);
+      await world.sleep(RESIGNATION_MS);
+      expect(world.partition(PARTITION)!.leader).toBe(isKafka ? 1 : 2);
+      faults.setRules([]);
+      await expectEverywhere(world, [0]);
+    }));
+
   describe("if unclean election is enabled, the last in-sync replica", () => {
     test("is replaced after its controlled shutdown", () =>
       run(profile, async (world) => {
@@ -48,8 +80,27 @@ describe.for(PROFILES)("with the %s profile", { timeout: 60_000 }, (profile) => 
         await expect(write(world, ["b"])).rejects.toMatchObject({
           errorName: "KAFKA_STORAGE_ERROR",
         });
-        await world.sleep(RESIGNATION_MS);
+        await world.sleep(SESSION_EXPIRY_MS);
         expect(world.partition(PARTITION)!.leader).toBe(isKafka ? 2 : 1);
+        world.node(1).process?.faults.setRules([]);
+        if (isKafka) world.start(world.node(1));
+      }));
+
+    test(`${isKafka ? "is replaced" : "is not replaced"} when it cannot open its log`, () =>
+      run(profile, async (world) => {
+        for (const id of FOLLOWERS) await world.node(id).stop();
+        await write(world, ["a"]);
+        const leader = world.node(1);
+        await leader.stop();
+        const starting = leader.start();
+        const fault = { kind: "error", code: "EUCLEAN" } as const;
+        const path = `${PARTITION.topic}-0/*.log`;
+        leader.process!.faults.setRules([{ operations: ["open"], path, times: Infinity, fault }]);
+        await starting;
+        for (const id of FOLLOWERS) await world.node(id).start();
+        await world.sleep(RESIGNATION_BACKOFF_MS + RESIGNATION_MS);
+        expect(FOLLOWERS.includes(world.partition(PARTITION)!.leader)).toBe(isKafka);
+        leader.process!.faults.setRules([]);
       }));
 
     test("stays the leader when a batch is corrupt", () =>

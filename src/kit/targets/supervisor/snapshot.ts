@@ -293,6 +293,13 @@ export class Snapshot {
     return problems.length === 0 ? null : new Pending(problems.join(" "));
   }
 
+  /** The running nodes that need a restart, because one of their log directories is offline. */
+  get idsWithOfflineDirectory(): number[] {
+    return [...this.#views].flatMap(([{ id }, view]) =>
+      view.hasOfflineDirectory === true ? id : [],
+    );
+  }
+
   /** Returns one sentence for each reason why the cluster is not healthy. */
   problems(): readonly string[] {
     return [...this.#degradations(), ...this.#startProblems()];

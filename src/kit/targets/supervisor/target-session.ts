@@ -395,12 +395,16 @@ export class ClusterSession implements TargetSession {
     }
   }
 
-  /** Undoes all faults on nodes and on the network, and waits until the cluster is healthy. */
+  /** Undoes all faults on nodes, disks and the network, and waits until the cluster is healthy. */
   async #restoreCluster(): Promise<void> {
     const all = { nodes: ["all"] } as const;
     this.#dependencies.gate.open();
     await this.#cluster.heal({});
     await this.#cluster.resume(all);
+    if (this.#diskFaultId !== null) {
+      const nodes = (await this.#dependencies.takeSnapshot()).idsWithOfflineDirectory;
+      if (nodes.length > 0) await this.#cluster.restart({ nodes, wait: false, ...RECOVERY });
+    }
     await this.#cluster.start({ ...all, ...RECOVERY });
     await this.waitUntilHealthy();
   }

@@ -164,7 +164,7 @@ export function changePartition(
  * the ISR to `isr`. If that is empty, an ELR member is elected. Returns null if there is no successor.
  *
  * With `handsOverUncleanly`, the election is unclean if the topic allows that. Kafka takes a log
- * directory offline on any I/O error, even a full disk, and replaces its leaders as after a crash.
+ * directory offline if it cannot open a log in it, and replaces its leaders as after a crash.
  */
 export function handOverLeadership(
   image: MetadataImage,

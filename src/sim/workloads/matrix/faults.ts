@@ -85,7 +85,9 @@ export function inject(
     "power-loss-all": () => stopAndRestartAll(world, fault, random, (node) => node.powerOff()),
     "zombie-leader": () => partition(world, leader),
     "leader-pause": () => pause(world, leader),
-    "full-disk": () => applyDiskFaults(world, leader, DISK_FULL, DEAD_MS),
+    // With the kafka profile, the leader exits.
+    "full-disk": () =>
+      applyDiskFaults(world, leader, DISK_FULL, CRASH_MS[profile]).then(() => void leader.start()),
     "fsync-error": () => failSyncs(world, leader, FSYNC_ERROR_MS[profile]),
     "slow-disk": () => applyDiskFaults(world, leader, slow(stallMs), SLOW_DISK_MS),
     "bit-flip": () => flipBits(world, fault, topics),

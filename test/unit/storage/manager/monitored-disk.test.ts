@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { DiskError } from "../../../../src/base/disk.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import type { NewFaultRule } from "../../../../src/storage/disk/fault-rules.ts";
 import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
@@ -136,3 +137,30 @@ test("fails an fsync that the kernel lets succeed, and close, if an overlapping 
   await expect(file.datasync()).rejects.toMatchObject({ code: "EIO" });
   await expect(file.close()).rejects.toMatchObject({ code: "EIO" });
 });
+
+test.for([true, false])(
+  "with failsOnFullDisk=%s, a lack of space is reported alike by both kinds of write",
+  async (failsOnFullDisk) => {
+    const memory = new MemoryDisk();
+    const disk = new MonitoredDisk(memory, {
+      writeBehindBytes: Infinity,
+      failsOnFullDisk,
+      onFailure: () => undefined,
+    });
+    await disk.mkdir("/a");
+    await disk.lock("/a");
+    const inner = await memory.open("/a/file", { create: true });
+    const noSpace = () => new DiskError("ENOSPC", "/a/file", "write");
+    inner.writev = () => Promise.reject(noSpace());
+    // The emulated page cache throws here if its own file cannot grow.
+    inner.tryWritev = () => {
+      throw noSpace();
+    };
+    memory.open = () => Promise.resolve(inner);
+
+    const file = await disk.open("/a/file");
+    const expected = { code: "ENOSPC", isFinal: failsOnFullDisk };
+    await expect(file.writev([], 0)).rejects.toMatchObject(expected);
+    expect(() => file.tryWritev!([], 0)).toThrow(expect.objectContaining(expected));
+  },
+);
