@@ -125,7 +125,8 @@ export async function observeCluster(options: ObserveOptions): Promise<ObservedC
 
 /**
  * Starts a cluster, runs a command against it under faults, and resolves with the report, as
- * `holdfast run` does. It prints nothing and handles no signal: pass `signal` to end it early.
+ * `holdfast run` does. It prints only the risks that keep it from passing, as soon as it knows them. It handles no
+ * signal: pass `signal` to end it early.
  *
  * Findings, and a command or scenario that fails, are in the report, whose `ok` is then false. It rejects
  * with {@link ClusterError} if an option is invalid or the cluster fails. No process outlives it.
@@ -137,7 +138,7 @@ export async function observeCluster(options: ObserveOptions): Promise<ObservedC
 export async function run(options: RunOptions): Promise<RunReport> {
   // Imported lazily, so that a test that only starts a cluster never loads the runner.
   const runner = await import("./run/engine/run.ts");
-  return runner.run(options);
+  return runner.runPrintingRisks(options);
 }
 
 /**

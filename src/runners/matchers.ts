@@ -4,21 +4,25 @@ import type { Traffic, TrafficEvidence } from "../kit/control/client/traffic.ts"
 import type { AuditReport } from "../audit/report/model/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../audit/report/findings/assumptions.ts";
 import { formatSummary } from "../audit/report/summary/summary.ts";
+import { formatCount } from "../audit/report/text/grammar.ts";
 import { printableLines } from "../audit/report/text/printable.ts";
 import { groupFindings } from "../audit/report/summary/verdict.ts";
+import { describeAllowed } from "../audit/report/findings/risks.ts";
+import { type MatcherContext, tiedToTest } from "./pending-matcher.ts";
 import { describeFailure } from "./traffic-failure.ts";
 
 /** The matchers that `holdfast-kafka/matchers` adds to an assertion. */
 export interface HoldfastMatchers {
   /**
-   * For a traffic, it stops it, and asserts that no id is lost and, with `failOn: ["duplicated"]`, that none is duplicated. It
-   * must be awaited. The failure message has the count, where the ids were last seen, and the audit's cause and fix.
+   * For a traffic, it stops it, and asserts that no id is lost and, with `failOn: ["duplicated"]`, that none is duplicated.
+   * The audit of its topic and its sink since it began must pass too. The failure message has the count, where the ids
+   * were last seen, and the audit's cause and fix.
    *
-   * Otherwise it asserts that the verdict of an audit is `passed`. For a cluster, it
-   * runs `cluster.audit(options)` and must be awaited. For a report, it takes no options and asserts at once.
-   * The failure message is the audit's summary.
-   * A pass prints its findings and what it has assumed, and warns of acks=0 or 1, of a `flush.ms` without effect, and of
-   * records that kafkajs may have dropped at a leader change. A test file prints each line once.
+   * Otherwise it asserts that the verdict of an audit is `passed`. For a cluster, it runs `cluster.audit(options)`. For a
+   * report, it takes no options and asserts at once. The failure message is the audit's summary.
+   *
+   * For a traffic or a cluster, it must be awaited, or the test fails. A pass prints its findings, what it has assumed, and
+   * the risks that `allow` has matched. A test file prints each line once.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    * A test in which writes fail must state their number in `failedWrites`.
@@ -59,15 +63,18 @@ const printedLines = new Set<string>();
 
 /** The matcher for Vitest and Jest. Register it with `expect.extend({ toHaveNoDataLoss })`. */
 export function toHaveNoDataLoss(
-  this: { readonly isNot?: boolean | undefined },
+  this: MatcherContext,
   received: unknown,
   options?: AuditOptions & WaitOptions,
 ): MatcherResult | Promise<MatcherResult> {
   const isNegated = this.isNot === true;
-  if (isTraffic(received)) return resultOfTraffic(received, options ?? {}, isNegated);
-  if (isAuditable(received)) {
-    return received.audit(options).then((report) => resultOf(report, isNegated));
-  }
+  if (isTraffic(received))
+    return tiedToTest(this, resultOfTraffic(received, options ?? {}, isNegated));
+  if (isAuditable(received))
+    return tiedToTest(
+      this,
+      received.audit(options).then((report) => resultOf(report, isNegated)),
+    );
   if (!isReport(received)) {
     throw new TypeError(
       "toHaveNoDataLoss() expects a traffic, a cluster, or the awaited result of cluster.audit() or run().",
@@ -98,60 +105,50 @@ function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
 
 async function resultOfTraffic(
   traffic: Traffic,
-  { failOn = [], timeoutMs, ...others }: AuditOptions & WaitOptions,
+  { failOn = [], allow, timeoutMs, ...others }: AuditOptions & WaitOptions,
   isNegated: boolean,
 ): Promise<MatcherResult> {
   if (Object.keys(others).length > 0 || !["", "duplicated"].includes(String(failOn))) {
     throw new TypeError(
-      'For a traffic, toHaveNoDataLoss() takes only failOn: ["duplicated"] and timeoutMs. ' +
+      'For a traffic, toHaveNoDataLoss() takes only failOn: ["duplicated"], allow and timeoutMs. ' +
         "For the audit's other options, such as a guarantee of order, also call it with the cluster.",
     );
   }
   const checksDuplicates = failOn.length > 0;
-  const evidence = await traffic.stopWithEvidence({ timeoutMs }, checksDuplicates);
-  const { acknowledged, lost, duplicated } = evidence;
+  const evidence = await traffic.stopWithEvidence({ allow, timeoutMs }, checksDuplicates);
+  const { acknowledged, lost, duplicated, audit } = evidence;
   const failures = checksDuplicates ? duplicated : [];
   if (lost.length + failures.length > 0) {
     const message = await describeFailure(evidence, failures);
     return { pass: false, message: () => message };
   }
+  const count = `${formatCount(acknowledged.length)} acknowledged ids have arrived`;
+  // A redelivery may have replaced what the cluster has lost, and a risk needs no loss.
+  if (audit !== null && !audit.ok && (!isNegated || audit.verdict === "failed"))
+    return {
+      pass: false,
+      message: () => `All ${count}, but the audit has not passed.\n\n${formatSummary(audit)}`,
+    };
   if (!isNegated) printOnce(caveatsOfTraffic(evidence));
-  const message = `Expected a loss, but all ${acknowledged.length} acknowledged ids have arrived.`;
-  return { pass: true, message: () => message };
+  return { pass: true, message: () => `Expected a loss, but all ${count}.` };
 }
 
 function caveatsOfTraffic({ acknowledged, duplicated, audit }: TrafficEvidence): string[] {
-  // The ids show whether kafkajs has dropped a record.
-  const warnings = audit?.warnings.filter(({ code }) => code !== "kafkajs-skips-partition") ?? [];
-  const caveats = caveatsOf({ assumptions: audit?.assumptions ?? [], warnings });
+  const caveats = audit === null ? [] : caveatsOf(audit);
   if (duplicated.length === 0) return caveats;
   return [
     ...caveats,
-    `Warning: ${duplicated.length} of ${acknowledged.length} ids are duplicated. To fail on that, pass failOn: ["duplicated"]. ` +
-      "If each send has several outputs, pass recordsPerSend to keepSending(), or the loss of one goes unnoticed.",
+    `Warning: ${duplicated.length} of ${acknowledged.length} ids are duplicated. To fail on that, pass failOn: ["duplicated"].`,
   ];
 }
 
-/** Returns the assumptions and warnings that limit what a pass shows. */
-function caveatsOf({
-  assumptions,
-  warnings,
-  coverage,
-}: Pick<AuditReport, "assumptions" | "warnings" | "coverage">): string[] {
-  const remedy = coverage ? KAFKA_PROFILE.runOption : KAFKA_PROFILE.option;
-  const assumed = describeAssumptions(assumptions, remedy);
-  // The kafka profile assumes nothing, so only a warning says what acks=0 or 1 can lose.
-  const warned = warnings.filter(
-    ({ code }) =>
-      code === "flush-ms-ignored" || (code === "acks-below-all" && assumed.length === 0),
-  );
-  const clientBugs = warnings.filter(({ code }) => code === "kafkajs-skips-partition");
+/** Returns the lines that limit what a pass shows. */
+function caveatsOf(report: AuditReport): string[] {
+  const remedy = report.coverage ? KAFKA_PROFILE.runOption : KAFKA_PROFILE.option;
   return [
-    ...assumed,
-    ...warned.map(({ message }) => message),
-    ...clientBugs.map(
-      ({ message, fix }) => `Warning: ${message}${fix ? `\n  Fix: ${fix.text}` : ""}`,
-    ),
+    ...describeAllowed(report),
+    ...describeAssumptions(report.assumptions, remedy),
+    ...report.warnings.flatMap(({ code, message }) => (code === "flush-ms-ignored" ? message : [])),
   ];
 }
 

@@ -115,18 +115,13 @@ function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
   };
 }
 
-/** On a shared cluster, earlier findings are those of other tests. */
 function findingsOf(
-  { audit, startMs }: TrafficEvidence,
+  { audit }: TrafficEvidence,
   topic: string | null | undefined,
   kinds: readonly FindingKind[],
 ): Finding[] {
   return (audit?.findings ?? []).filter(
-    (each) =>
-      each.topic !== null &&
-      each.topic === topic &&
-      kinds.includes(each.kind) &&
-      each.endMs >= startMs,
+    (each) => each.topic !== null && each.topic === topic && kinds.includes(each.kind),
   );
 }
 

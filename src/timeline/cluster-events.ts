@@ -2,7 +2,7 @@
 import { must } from "../base/assert.ts";
 import type { LedgerSizes } from "../intercept/ledger/host.ts";
 import type { ProcessId } from "./files.ts";
-import type { AuditSource, RecordedFault } from "./source.ts";
+import type { AuditSource, RecordedFault, RecordedTraffic } from "./source.ts";
 
 /** An event with its time, in ms since the epoch. */
 export type ClusterEvent = ClusterFact & { readonly timeMs: number };
@@ -21,6 +21,7 @@ export type ClusterFact =
   | { readonly kind: "broker-failure"; readonly processId: number; readonly reason: string }
   | { readonly kind: "broker-exit"; readonly processId: number }
   | ({ readonly kind: "topics-lost" } & TopicLoss)
+  | ({ readonly kind: "traffic-end" } & Omit<RecordedTraffic, "timeMs">)
   /** The audit has written the file `end`. */
   | { readonly kind: "timeline-end" }
   | FaultFact;
@@ -55,6 +56,7 @@ export interface RecordedProcess extends ProcessId, MeasuredSizes {
 export class ClusterState {
   readonly nodeIds: number[] = [];
   readonly topicLosses: TopicLoss[] = [];
+  readonly traffics: RecordedTraffic[] = [];
   /** The configs that all `user-configs` events have in common. */
   userConfigs: readonly string[] | undefined;
   hasEnded = false;
@@ -90,6 +92,7 @@ export class ClusterState {
     else if (event.kind === "cluster-start") this.#start = event;
     else if (event.kind === "node-add") this.nodeIds.push(event.nodeId);
     else if (event.kind === "topics-lost") this.topicLosses.push(event);
+    else if (event.kind === "traffic-end") this.traffics.push(event);
     else if (event.kind === "user-configs")
       this.userConfigs = event.configs.filter((each) => this.userConfigs?.includes(each) ?? true);
     else this.hasEnded = true;

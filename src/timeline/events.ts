@@ -20,4 +20,6 @@ export type {
   ProduceResultEvent,
   ProducedPartition,
   TransactionalProducer,
+  UnsafeTopic,
+  UnsafeTopicsEvent,
 } from "../intercept/ledger/events.ts";

@@ -39,6 +39,8 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
     endMs: timeline.endMs,
     profile,
     nodeIds: timeline.cluster.nodeIds,
+    brokerCount: new Set(timeline.cluster.processes.map(({ nodeId }) => nodeId)).size,
+    traffics: timeline.cluster.traffics,
     userConfigs: timeline.cluster.userConfigs,
     faults: timeline.cluster.faults,
     topics,

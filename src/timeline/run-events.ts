@@ -255,6 +255,8 @@ export interface FaultsChosenEvent {
   readonly skipped: readonly string[];
   /** Whether `named` has the steps that failed in an earlier run, which the option `lastFailed` plays again. */
   readonly isLastFailed?: boolean;
+  /** Whether the run plays the set `default` or `quick`, which tests every server that the application calls. */
+  readonly coversServers?: boolean;
 }
 
 /** Identifies a step. Each round plays the same ids. */
@@ -378,6 +380,8 @@ export interface OtherServerEvent {
   readonly kind: "other-server";
   /** `HOST:PORT`, with an IP address. */
   readonly address: string;
+  /** The value of `--dependency` that names it: a variable with its address, or else `NAME=ADDRESS`. */
+  readonly dependency?: string;
 }
 
 /** The effect of a call on the dependency, regardless of the response that the application got. */
@@ -556,6 +560,8 @@ export interface GivenUpEvent {
 /** A sink has been read while the application runs. An output is a record or line with the id of an input. */
 export interface SinkReadEvent {
   readonly kind: "sink-read";
+  /** Whether it has read the sink from its beginning. */
+  readonly isRescan?: boolean;
   /** Its short name, such as `topic:invoices` or `table:orders`. */
   readonly sink: string;
   /** The input of each output that no earlier read has found in this sink. Identical outputs count once. */

@@ -34,6 +34,8 @@ export interface AuditSource {
   readonly endMs: number;
   readonly profile: "durable" | "kafka";
   readonly nodeIds: readonly number[];
+  /** The number of nodes that have run as brokers. */
+  readonly brokerCount: number;
   /** The min ISR and fsync configs with which the user has always started every node, such as `min.insync.replicas=2`. */
   readonly userConfigs?: readonly string[] | undefined;
   /** Every topic that has existed, oldest first, except the brokers' internal topics. */
@@ -43,6 +45,8 @@ export interface AuditSource {
   readonly offsetsTopic: OffsetsTopic;
   /** Oldest first. */
   readonly faults: readonly RecordedFault[];
+  /** The traffics of a test that have been compared with their sinks, oldest first. */
+  readonly traffics: readonly RecordedTraffic[];
   /**
    * The logs of the topics that still exist. A partition that is missing here belongs to a deleted
    * topic, or could not be read, which `incomplete` then reports. Its records are not lost.
@@ -116,6 +120,16 @@ export interface RecordedFault {
     readonly topic: string;
     readonly config: Readonly<Record<string, string | null>>;
   };
+}
+
+/** A test's stream of sends with unique ids, which has stopped and counted them at `timeMs`. */
+export interface RecordedTraffic {
+  readonly timeMs: number;
+  readonly topic: string;
+  /** The topic in which it has counted, or null if its sink is a function. */
+  readonly sinkTopic: string | null;
+  /** The number of ids that the topic's groups had committed past while the sink lacked them, unless the test has killed the service. */
+  readonly earlyCommitCount: number;
 }
 
 /** The committed records of a partition, as its leader served them. */

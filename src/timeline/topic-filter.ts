@@ -3,8 +3,15 @@ import type { AuditSource } from "./source.ts";
 
 const NO_BATCH = Buffer.alloc(0);
 
-/** Returns the part of a source that concerns the named topics. Faults and transactions concern all topics. */
-export function filterTopics(source: AuditSource, names: readonly string[]): AuditSource {
+/**
+ * Returns the part of a source that concerns the named topics. Faults and transactions concern all topics. It leaves out
+ * the writes before `sinceMs`, so that their records look like those of a reused data directory.
+ */
+export function filterTopics(
+  source: AuditSource,
+  names: readonly string[],
+  sinceMs = -Infinity,
+): AuditSource {
   const topics = source.topics.filter(({ name }) => names.includes(name));
   const ids = new Set<string | null>(topics.map(({ topicId }) => topicId));
   const isNamed = ({ topic, topicId }: PartitionRef) => ids.has(topicId) || names.includes(topic);
@@ -13,6 +20,9 @@ export function filterTopics(source: AuditSource, names: readonly string[]): Aud
     topics,
     partitionStates: source.partitionStates.filter(isNamed),
     finalLogs: source.finalLogs.filter(isNamed),
+    traffics: source.traffics.filter(
+      ({ topic, timeMs }) => names.includes(topic) && timeMs >= sinceMs,
+    ),
     get incomplete() {
       return source.incomplete;
     },
@@ -20,7 +30,12 @@ export function filterTopics(source: AuditSource, names: readonly string[]): Aud
       return source.hasMissingEvents;
     },
     *events() {
-      for (const event of source.events()) yield* filterEvent(event, isNamed);
+      const earlierIds = new Set<number>();
+      for (const event of source.events()) {
+        if (event.kind === "produce" && event.timeMs < sinceMs) earlierIds.add(event.requestId);
+        else if (event.kind !== "produce-result" || !earlierIds.delete(event.requestId))
+          yield* filterEvent(event, isNamed);
+      }
     },
   };
 }

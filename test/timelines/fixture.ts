@@ -25,7 +25,11 @@ export interface Outcome {
 
 interface Packed extends Pick<Timeline, "request"> {
   readonly version: number;
-  readonly source: Omit<AuditSource, "events" | "runEvents" | "finalLogs">;
+  /** A run has no traffics, and only a topic that a client has made unsafe needs the number of brokers. */
+  readonly source: Omit<
+    AuditSource,
+    "events" | "runEvents" | "finalLogs" | "traffics" | "brokerCount"
+  >;
   readonly events: readonly LedgerEvent[];
   readonly runEvents: readonly RunEvent[];
   readonly logs: readonly (Omit<FinalLog, "batches"> & { readonly batches: FinalBatch[] })[];
@@ -86,7 +90,14 @@ export function unpack(fixture: Buffer): Timeline {
   const finalLogs = logs.map((log) => ({ ...log, batches: () => log.batches }));
   return {
     request,
-    source: { ...source, finalLogs, events: () => events, runEvents: () => runEvents },
+    source: {
+      traffics: [],
+      brokerCount: source.nodeIds.length,
+      ...source,
+      finalLogs,
+      events: () => events,
+      runEvents: () => runEvents,
+    },
   };
 }
 

@@ -111,12 +111,15 @@ def test_a_pass_prints_its_assumptions(
     )
 
 
-def test_a_pass_without_assumptions_warns_of_weak_acks(
+def test_weak_acks_pass_only_if_they_are_allowed(
     holdfast: Cluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
     produce(acks="1")
-    holdfast.assert_no_data_loss()
-    assert capsys.readouterr().out.startswith("holdfast: With acks=1, Kafka can lose ")
+    with pytest.raises(AssertionError, match="with acks=1"):
+        holdfast.assert_no_data_loss()
+    holdfast.assert_no_data_loss(allow=["acks-below-all"])
+    assert capsys.readouterr().out == "holdfast: Allowed, and not tested: acks-below-all:orders.\n"
+    assert holdfast.audit(allow=["acks-below-all:orders"])["verdict"] == "passed"
 
 
 def test_a_crash_that_would_kill_nothing_is_rejected(holdfast: Cluster) -> None:

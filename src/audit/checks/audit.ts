@@ -32,6 +32,8 @@ import { doubtInvariants } from "./verdict/invariants.ts";
 import { type CheckedRun, readRun } from "./trial/run.ts";
 import type { StepAudit } from "./verdict/steps.ts";
 import { type InputResults, inputResultsOf, sumOf } from "./verdict/sum.ts";
+import { applyAllow } from "./results/risk.ts";
+import { findRisks } from "./verdict/risks.ts";
 import { verdictOf } from "./verdict/verdict.ts";
 
 const CUT_SHORT =
@@ -47,7 +49,7 @@ export interface AuditLimits {
 
 /**
  * Compares what the brokers saw with what their logs hold in the end. It blocks the event loop while
- * it reads.
+ * it reads. The verdict leaves out the risks, because another trial of the same run may test them.
  */
 export async function runChecks(
   source: AuditSource,
@@ -88,6 +90,7 @@ export async function runChecks(
       ...(run ? [...run.known.warnings(findings, run.coverage.result), ...run.warnings] : []),
       ...findWarnings(evidence, results),
     ],
+    ...applyAllow(findRisks(evidence, options, run?.risks), options.allow),
     assumptions: findAssumptions(evidence),
     clients: clientUsesOf(evidence),
     target: source.target,
@@ -107,17 +110,19 @@ function haveProducersFinishedIn(run: CheckedRun | undefined, options: AuditOpti
 function findingsOf(
   evidence: Evidence,
   collected: Findings,
-  options: AuditOptions,
+  options: AuditRequest,
   run: CheckedRun | undefined,
 ) {
   const likely = run?.arrivals ? findLikelyLosses(evidence, run.arrivals, collected) : [];
   const hasUnexpectedFailures =
     countFailedWrites(evidence, collected) > expectedFailuresOf(options.failedWrites).max;
-  const findings = collected.finish((tally) =>
-    hasUnexpectedFailures && tally.incident.kind === "abandoned"
-      ? "error"
-      : severityOf(tally, options, run),
-  );
+  const findings = collected
+    .finish((tally) =>
+      hasUnexpectedFailures && tally.incident.kind === "abandoned"
+        ? "error"
+        : severityOf(tally, options, run),
+    )
+    .filter(({ endMs }) => endMs >= (options.trafficStartMs ?? -Infinity));
   return run?.known.apply(findings, likely, collected.byInput) ?? findings;
 }
 

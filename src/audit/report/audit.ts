@@ -9,6 +9,8 @@ import { describeDoubt } from "./findings/doubts.ts";
 import { describeFinding } from "./findings/findings.ts";
 import { clientBugOf } from "./advice/client-bugs.ts";
 import { type Focus, focusOnEnd, focusOnFinding, quotesFor } from "./findings/quotes.ts";
+import { describeRisk } from "./findings/risks.ts";
+import { withRisks } from "./combine.ts";
 import { describeStep } from "./summary/steps.ts";
 import { describeWarning } from "./findings/warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
@@ -19,7 +21,8 @@ export async function auditCluster(
   request: AuditRequest = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
-  const source = request.topics === undefined ? whole : filterTopics(whole, request.topics);
+  const { topics, trafficStartMs } = request;
+  const source = topics === undefined ? whole : filterTopics(whole, topics, trafficStartMs);
   const { evidence, arrivals, ...results } = await runChecks(source, request, limits);
   const originMs = results.timeline.startMs;
   const focuses = new Map<Finding | Doubt, Focus>();
@@ -51,14 +54,15 @@ export async function auditCluster(
     return quotes.length === 0 ? owner : { ...owner, quotes };
   };
   const remedy = results.coverage ? KAFKA_PROFILE.runFlag : KAFKA_PROFILE.option;
-  return {
+  return withRisks({
     ...results,
+    risks: results.risks.map(describeRisk),
     steps: results.steps?.map(describeStep),
     doubts: doubts.map(withQuotes),
     findings: findings.map(withQuotes),
     warnings,
     assumptions: results.assumptions.map((each) => describeAssumption(each, remedy)),
-  };
+  });
 }
 
 /** A request that the broker has rejected is the likeliest reason why an application does not work without faults. */

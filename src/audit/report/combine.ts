@@ -4,10 +4,11 @@ import type { FaultCoverage } from "../checks/applications/coverage.ts";
 import { type DependencyScope, withMissed } from "../checks/applications/dependency-use.ts";
 import { distinctUses } from "../checks/evidence/clients.ts";
 import { compareFindings } from "../checks/findings/findings.ts";
+import { RISK_CODES } from "../checks/results/risk.ts";
 import { ASSUMPTION_CODES, type AuditTotals } from "../checks/results/types.ts";
 import { type Results, verdictOf } from "../checks/verdict/verdict.ts";
 import { describeAssumption, KAFKA_PROFILE } from "./findings/assumptions.ts";
-import type { Shard } from "./model/reporter.ts";
+import type { RunReport, Shard } from "./model/reporter.ts";
 import { formatList } from "./text/grammar.ts";
 import type { Assumption, AuditReport, Doubt, Warning } from "./model/types.ts";
 import { describeWarning } from "./findings/warnings.ts";
@@ -25,13 +26,18 @@ export function combine(reports: readonly AuditReport[]): AuditReport {
   // A trial that ends early knows less about its scope and its target.
   const { scope, target, profile } = reports.find(({ ok }) => ok) ?? first;
   const timelines = reports.map(({ timeline }) => timeline);
-  const doubts = Map.groupBy(
-    reports.flatMap((each) => each.doubts),
-    ({ reason }) => reason,
-  );
   return withVerdict({
     scope,
-    doubts: Array.from(doubts.values(), ([doubt]) => doubt),
+    doubts: distinct(
+      reports.flatMap(({ doubts }) => doubts),
+      ({ reason }) => reason,
+    ),
+    // The remedy names the subjects, while the reason may have a count.
+    risks: distinct(
+      reports.flatMap(({ risks = [] }) => risks),
+      ({ remedy }) => remedy,
+    ),
+    allowed: namesIn(reports, "allowed"),
     coverage: combineCoverage(reports),
     dependencies: combineDependencies(reports.flatMap(({ dependencies }) => dependencies ?? [])),
     findings: reports.flatMap(({ findings }) => findings).sort(compareFindings),
@@ -58,6 +64,27 @@ export function withVerdict<T extends Results>(report: T): T & Pick<AuditReport,
   return { ...report, verdict, ok: verdict === "passed" };
 }
 
+/** Returns the report of a trial as a part of a whole, whose other trials may test its risks or find a loss. */
+export function withoutRisks<T extends AuditReport>(report: T): T {
+  const doubts = report.doubts.filter(({ code }) => !RISK_CODES.some((each) => each === code));
+  return withVerdict({ ...report, doubts });
+}
+
+/**
+ * Makes the risks of a whole report its last doubts, unless it has an error, which comes first. A kill tests an early
+ * commit, and a shard leaves that risk to the merge, because another shard may have the kill.
+ */
+export function withRisks<T extends AuditReport & Partial<Pick<RunReport, "run">>>(report: T): T {
+  const { risks = [], doubts, verdict, timeline, run } = withoutRisks(report);
+  const mayBeKilled =
+    run?.shard !== undefined || timeline.faults.some(({ kind }) => kind === "application-crash");
+  const untested = risks.filter(({ code }) => code !== "committed-without-output" || !mayBeKilled);
+  return withVerdict({
+    ...report,
+    doubts: verdict === "failed" ? doubts : [...doubts, ...untested],
+  });
+}
+
 /** Returns a doubt unless these shards, which all have the same count, make up the whole. */
 export function doubtMissingShards(shards: readonly Shard[]): Doubt[] {
   const count = shards[0]?.count ?? 0;
@@ -71,6 +98,10 @@ export function doubtMissingShards(shards: readonly Shard[]): Doubt[] {
       remedy: "Pass the directories of all shards to holdfast merge.",
     },
   ];
+}
+
+function distinct(doubts: readonly Doubt[], keyOf: (doubt: Doubt) => string): Doubt[] {
+  return Array.from(Map.groupBy(doubts, keyOf).values(), ([first]) => first);
 }
 
 function combineCoverage(reports: readonly AuditReport[]): FaultCoverage | undefined {

@@ -17,6 +17,7 @@ interface Options extends ClusterLocation {
   readonly topic?: readonly string[];
   readonly failOn?: readonly FindingKind[];
   readonly guarantee?: readonly Guarantee[];
+  readonly allow?: readonly string[];
   readonly failedWrites?: number;
   readonly maxFailedWrites?: number;
   readonly report?: string;
@@ -37,10 +38,10 @@ export function auditCommand(): Command {
     new Option(
       "--from <directory>",
       "Audit the evidence that a run has saved in this directory, without a cluster",
-    ).conflicts(["url", "dataDir", "topic", "failedWrites", "maxFailedWrites"]),
+    ).conflicts(["url", "dataDir", "topic", "allow", "failedWrites", "maxFailedWrites"]),
   );
-  const { guarantee, failOn } = RUN_OPTIONS;
-  return addFlags(command, { guarantee, failOn })
+  const { guarantee, failOn, allow } = RUN_OPTIONS;
+  return addFlags(command, { guarantee, failOn, allow })
     .option(
       "--topic <names>",
       "Audit only these topics, each of which must have a record; comma-separated or repeated",
@@ -70,6 +71,7 @@ async function audit(options: Options): Promise<void> {
     topics: options.topic,
     failOn: options.failOn,
     guarantee: options.guarantee,
+    allow: options.allow,
     failedWrites: atMost === undefined ? options.failedWrites : { atMost },
   };
   const report =

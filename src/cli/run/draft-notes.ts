@@ -4,7 +4,7 @@ import type { Observation, Store } from "../../run/engine/init/observation.ts";
 import { FAILURE } from "../../run/engine/init/output-search.ts";
 import { formatList } from "../../audit/report/text/grammar.ts";
 import { type Attempt, hasInput, hasOutput, KAFKA_PORT } from "./guesses.ts";
-import { nameOf } from "./server-guesses.ts";
+import { nameOf } from "../../run/application/addresses/server-names.ts";
 
 const MAX_LISTED = 8;
 /** The relay of a server at 5432 gets 15432, and that of one at 15432 gets 25432. All are below the ephemeral ports. */

@@ -1,15 +1,16 @@
 // Guesses from where an application takes the address of a server, so that `holdfast init` can put a relay there.
-import { lookup } from "node:dns/promises";
 import { type Address, addressText, parseAddress } from "../../base/address.ts";
-import { parseLocation, schemeAt } from "../../run/application/addresses/location.ts";
+import {
+  addressIn,
+  nameOf,
+  variablesNaming,
+  variablesOf,
+} from "../../run/application/addresses/server-names.ts";
 import { longFormOf } from "../../run/application/addresses/dependency-option.ts";
 import { type Environment, processesOf } from "../../run/application/processes/spec.ts";
 import type { Observation } from "../../run/engine/init/observation.ts";
 import type { RunOptions } from "../../run/engine/options/options.ts";
 import { LOOPBACK } from "../../kit/targets/nodes/ports.ts";
-
-/** The variables that lead to tools, and not to a server of the application. */
-const TOOL_VARIABLE = /proxy|registry|mirror|^(pip|uv|npm|docker)_/i;
 
 /** An addition to the description of an application. */
 export interface Guess {
@@ -35,7 +36,7 @@ export async function dependencyGuessesOf(
 ): Promise<Guess[]> {
   const guesses = new Map<string, Guess["apply"]>();
   for (const server of servers.flatMap((each) => parseAddress(each) ?? [])) {
-    for (const name of await variablesNaming(server, variablesOf(options, machine)))
+    for (const name of await variablesNaming(server, environmentOf(options, machine)))
       guesses.set(name, (earlier) => withDependency(earlier, name));
     const name = nameOf(server);
     const route = (earlier: RunOptions) => withPlaceholders(earlier, server, machine.env);
@@ -55,7 +56,7 @@ export async function dependencyGuessesOf(
 /** Resolves with the running servers on this machine that a variable of the application names. */
 export async function localServersOf(options: RunOptions, machine: Machine): Promise<string[]> {
   if (processesOf(options).length === 0) return [];
-  const env = variablesOf(options, machine);
+  const env = environmentOf(options, machine);
   const servers = Object.entries(env).map(async ([name, value = ""]) => {
     const address = addressIn(/.port$/i.test(name) ? `${LOOPBACK}:${value}` : value, env);
     if (address === null || !["localhost", LOOPBACK].includes(address.host)) return [];
@@ -64,15 +65,8 @@ export async function localServersOf(options: RunOptions, machine: Machine): Pro
   return (await Promise.all(servers)).flat();
 }
 
-/** Returns the name of a server as a dependency, such as "postgres" or "server9200". */
-export function nameOf({ port }: Address): string {
-  return schemeAt(port) ?? `server${port}`;
-}
-
-function variablesOf(options: RunOptions, machine: Machine): Environment {
-  const inherited = Object.entries(machine.env).filter(([name]) => !TOOL_VARIABLE.test(name));
-  const own = [options.env, ...processesOf(options).map(([, { env }]) => env)];
-  return Object.fromEntries([...inherited, ...own.flatMap((env) => Object.entries(env ?? {}))]);
+function environmentOf(options: RunOptions, machine: Machine): Environment {
+  return variablesOf(machine.env, [options.env, ...processesOf(options).map(([, { env }]) => env)]);
 }
 
 function withDependency(options: RunOptions, dependency: string): RunOptions {
@@ -111,23 +105,4 @@ function withPlaceholders(
     ...(options.command && { command: options.command.map(inText) }),
     ...(Object.keys(env).length > 0 && { env }),
   };
-}
-
-/** Resolves with the names of the variables whose URL or `HOST:PORT` leads to a server. */
-async function variablesNaming(server: Address, env: Environment): Promise<string[]> {
-  const names = Object.entries(env).map(async ([name, value = ""]) => {
-    const named = addressIn(value, env);
-    if (named?.port !== server.port) return [];
-    const found = await lookup(named.host, { all: true }).catch(() => []);
-    return found.some((each) => each.address === server.host) ? [name] : [];
-  });
-  return (await Promise.all(names)).flat();
-}
-
-function addressIn(text: string, env: Environment): Address | null {
-  try {
-    return parseLocation(text, env).address;
-  } catch {
-    return null;
-  }
 }

@@ -71,7 +71,7 @@ const calls: SupervisorCalls = {
   },
   auditAndSave: (options) => audit(started(), parseInput("audit", options), { endsRun: true }),
   auditSoFar: (options, presumedMissing) =>
-    audit(started(), parseInput("audit", options), { presumedMissing }),
+    audit(started(), { ...parseInput("audit", options), presumedMissing }),
   brokers: () => Promise.resolve(brokersOf(started())),
 };
 

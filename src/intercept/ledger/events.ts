@@ -14,7 +14,8 @@ export type LedgerEvent =
   | AssignmentEvent
   | InitProducerIdEvent
   | EndTransactionEvent
-  | DeleteRecordsEvent;
+  | DeleteRecordsEvent
+  | UnsafeTopicsEvent;
 
 /** When and where an event happened, and which client caused it. */
 export interface EventOrigin {
@@ -223,4 +224,16 @@ export interface DeleteRecordsEvent extends EventOrigin {
     /** The records below this offset are to be deleted. -1 for a failed request up to the high watermark. */
     readonly offset: number;
   })[];
+}
+
+/** A request that has created or changed topics so that the failure of one broker can lose their acknowledged records. */
+export interface UnsafeTopicsEvent extends EventOrigin {
+  readonly kind: "unsafe-topics";
+  readonly topics: readonly UnsafeTopic[];
+}
+
+/** A topic that a request has given one replica, or a `min.insync.replicas=1` of its own. */
+export interface UnsafeTopic {
+  readonly topic: string;
+  readonly risk: "single-replica" | "min-isr-1";
 }

@@ -64,6 +64,11 @@ import type {
 } from "./events.ts";
 import { partitionRefOf, PartitionTable, type TopicKey, type Topics } from "./partitions.ts";
 import type { Struct } from "../../protocol/requests/layout.ts";
+import {
+  describeAlterConfigs,
+  describeCreateTopics,
+  describeReassignments,
+} from "./unsafe-topics.ts";
 
 // How each API other than Produce becomes an event. A response is not decoded but comes from a handler
 // or a fault, so it may lack the fields that have their default value.
@@ -102,6 +107,10 @@ export const DESCRIBERS: ReadonlyMap<Api, Describe<Struct, Struct>> = new Map([
   describer(APIS.initProducerId, describeInitProducerId),
   describer(APIS.endTxn, describeEndTxn),
   describer(APIS.deleteRecords, describeDeleteRecords),
+  describer(APIS.createTopics, describeCreateTopics),
+  describer(APIS.alterConfigs, describeAlterConfigs),
+  describer(APIS.incrementalAlterConfigs, describeAlterConfigs),
+  describer(APIS.alterPartitionReassignments, describeReassignments),
 ]);
 
 function describer<Req extends Message, Res extends Message>(

@@ -3,8 +3,15 @@ import type { CodedDoubt } from "../../audit/checks/findings/doubt.ts";
 import { RunViews } from "../../audit/checks/trial/views.ts";
 import { checkPlatform } from "../../kit/control/client/start-cluster.ts";
 import { limitOf, splitBySupport } from "../../faults/target-limits.ts";
-import type { RunReport } from "../../audit/report/model/reporter.ts";
-import { configOf, configOfJob, requestedStepsOf, type RunConfig } from "./config/config.ts";
+import { printableLines } from "../../audit/report/text/printable.ts";
+import type { Reporter, RunReport } from "../../audit/report/model/reporter.ts";
+import {
+  checkOptions,
+  configOf,
+  configOfJob,
+  requestedStepsOf,
+  type RunConfig,
+} from "./config/config.ts";
 import type { RunOptions } from "./options/options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./saved/replay.ts";
 import { reportDirectoryOf, withReportDirectory } from "./saved/report-directory.ts";
@@ -23,6 +30,21 @@ import { withLastFailed } from "./saved/last-failed.ts";
 /** Runs a command under faults, and resolves with the report. src/index.ts documents it. */
 export function run(options: RunOptions): Promise<RunReport> {
   return replayRun(options, undefined);
+}
+
+/** Like `run`, for a test, whose runner shows the report only in the end. */
+export function runPrintingRisks(options: RunOptions): Promise<RunReport> {
+  checkOptions("run", options);
+  const printed = new Set<string>();
+  const reporter: Reporter = {
+    onRun: () => reporter,
+    onRisk({ reason, remedy }) {
+      const line = printableLines(`holdfast: This run cannot pass: ${reason} ${remedy}`);
+      if (!printed.has(line)) process.stderr.write(`${line}\n`);
+      printed.add(line);
+    },
+  };
+  return run({ ...options, reporters: options.reporters ?? [reporter] });
 }
 
 /** Like `run`. With `replay`, the report compares the result with that of a saved run. */

@@ -1,4 +1,4 @@
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { formatSummary } from "../../../src/audit/report/summary/summary.ts";
 import { toHaveNoDataLoss } from "../../../src/runners/matchers.ts";
 import { auditReport, DUPLICATED, LOST } from "../../support/audit-reports.ts";
@@ -43,32 +43,50 @@ test("a run that has assumed fsync advises the step that tests it", ({ onTestFin
   );
 });
 
-test.for(["durable", "kafka"] as const)(
-  "a pass with acks=1 on the %s profile says once that Kafka can lose records",
-  async (profile, { onTestFinished }) => {
-    const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-    onTestFinished(() => write.mockRestore());
-    const script = Object.assign(new Script({ flushMessages: null }), { profile });
-    script.send(["a"], { acks: 1 });
-    void expect(await script.audit()).toHaveNoDataLoss();
-    expect(write).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("Kafka can lose"));
-  },
-);
-
-test("a pass with assumptions also warns that kafkajs may have skipped a partition", async ({
+test("fails for a risk, unless it is allowed, and a pass then names it", async ({
   onTestFinished,
 }) => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
-  const script = new Script();
-  for (const partition of [0, 1]) script.sendUnique(1, { clientId: "kafkajs", partition });
-  script.elect(2);
-  const assumptions = [{ code: "fsync", topics: ["payments"], message: "" }] as const;
-  void expect({ ...(await script.audit()), assumptions }).toHaveNoDataLoss();
-  expect(write.mock.calls.flat()).toEqual([
-    expect.stringContaining("Assumed for payments"),
-    expect.stringMatching(/kafkajs may have dropped .*readTopic.*\n +Fix: Give each send/),
-  ]);
+  const script = Object.assign(new Script({ flushMessages: null }), { profile: "kafka" });
+  script.send(["a"], { acks: 1 });
+  await expect(expect(script).toHaveNoDataLoss()).rejects.toThrow("with acks=1");
+  await expect(expect(script).not.toHaveNoDataLoss()).rejects.toThrow("with acks=1");
+  await expect(script).toHaveNoDataLoss({ allow: ["acks-below-all"] });
+  expect(write).toHaveBeenCalledExactlyOnceWith(
+    "holdfast: Allowed, and not tested: acks-below-all:orders.\n",
+  );
+});
+
+describe("a matcher that has no result when its test ends", () => {
+  const NOT_AWAITED = "Write `await` before the expect()";
+
+  function begin(context: ThisParameterType<typeof toHaveNoDataLoss>) {
+    const { promise, resolve } = Promise.withResolvers();
+    const result = toHaveNoDataLoss.call(context, { audit: () => promise });
+    return () => (resolve(auditReport()), result);
+  }
+
+  test("fails a test of Vitest", async () => {
+    const checks: (() => void)[] = [];
+    const finish = begin({ task: { context: { onTestFinished: (check) => checks.push(check) } } });
+    expect(checks[0]).toThrow(NOT_AWAITED);
+    await finish();
+    expect(checks[0]).not.toThrow();
+  });
+
+  test("fails a test of Jest, but no other test that runs beside it", async () => {
+    const suppressedErrors: Error[] = [];
+    await begin({ suppressedErrors })();
+    begin({ suppressedErrors, currentConcurrentTestName: () => "a concurrent test" });
+    expect(suppressedErrors).toEqual([]);
+    begin({ suppressedErrors });
+    expect(suppressedErrors.join()).toContain(NOT_AWAITED);
+  });
+
+  test.fails("fails this test", () => {
+    void expect({ audit: () => new Promise(() => {}) }).toHaveNoDataLoss();
+  });
 });
 
 test("fails at once for a report with an error, with the summary as its message", () => {

@@ -143,7 +143,9 @@ describe("the timeline of a killed run", () => {
       const headerBytes = fs.readFileSync(path).readUInt32BE(0);
       for (let size = fs.statSync(path).size; size >= headerBytes; size -= Math.ceil(size / 20)) {
         fs.truncateSync(path, size);
-        expect(await auditCluster(openTimeline(directory).source)).toMatchObject({
+        expect(
+          await auditCluster(openTimeline(directory).source, { allow: ["acks-below-all"] }),
+        ).toMatchObject({
           verdict: "inconclusive",
           findings: [],
           doubts: [{ reason: expect.stringContaining("no final logs") as string }],

@@ -142,18 +142,21 @@ class Cluster:
         topics: Sequence[str] = (),
         guarantee: Sequence[Guarantee] = (),
         fail_on: Sequence[FindingKind] = (),
+        allow: Sequence[str] = (),
         failed_writes: int | None = None,
         max_failed_writes: int | None = None,
         report: str | os.PathLike[str] | None = None,
     ) -> None:
         """Asserts that an audit passes. An inconclusive audit does not.
 
-        A pass prints which defaults of Holdfast it has assumed, and warns of acks=0 or 1.
+        A pass prints which defaults of Holdfast it has assumed, and which risks were allowed.
 
         Args:
             topics: Audit only these topics, each of which must have a record. The default is all.
             guarantee: What the application promises. The default is at-least-once.
             fail_on: The kinds of finding to treat as errors.
+            allow: The untested risks to accept, which would otherwise make the audit inconclusive.
+                Each is a code, or a code and a topic, such as "acks-below-all:metrics".
             failed_writes: The number of records whose write the test has seen fail. The audit
                 fails if it finds more, and is inconclusive if it finds fewer.
             max_failed_writes: Like `failed_writes`, but fewer pass too. Use it under traffic, where
@@ -169,6 +172,7 @@ class Cluster:
         command += [f"--topic={each}" for each in _list_of(topics)]
         command += [f"--guarantee={each}" for each in _list_of(guarantee)]
         command += [f"--fail-on={each}" for each in _list_of(fail_on)]
+        command += [f"--allow={each}" for each in _list_of(allow)]
         if failed_writes is not None:
             command.append(f"--failed-writes={failed_writes}")
         if max_failed_writes is not None:
@@ -196,7 +200,7 @@ class Cluster:
             raise HoldfastError("INTERNAL", f"The audit exited with {audit.returncode}: {output}")
         text = " ".join(output.split())
         assumed = [f'{each}profile="kafka".' for each in re.findall("Assumed for .*?: try ", text)]
-        for line in assumed or re.findall(r"With acks=[^.]* lost here\.", text):
+        for line in re.findall(r"Allowed, and not tested: .*?\.(?!\S)", text) + assumed:
             print(f"holdfast: {line}")
 
     def audit(
@@ -205,6 +209,7 @@ class Cluster:
         topics: Sequence[str] = (),
         guarantee: Sequence[Guarantee] = (),
         fail_on: Sequence[FindingKind] = (),
+        allow: Sequence[str] = (),
         failed_writes: int | None = None,
         max_failed_writes: int | None = None,
         timeout_ms: int | None = None,
@@ -218,6 +223,7 @@ class Cluster:
             topics=_list_of(topics) or None,
             guarantee=_list_of(guarantee) or None,
             failOn=_list_of(fail_on) or None,
+            allow=_list_of(allow) or None,
             failedWrites=bound or failed_writes,
             timeoutMs=timeout_ms,
         )

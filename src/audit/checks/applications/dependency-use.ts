@@ -2,9 +2,14 @@
 // `stated-scope`).
 import { COMBINATIONS } from "../../../faults/combinations/table.ts";
 import { SCHEMA_REGISTRY } from "../../../faults/model/dependency.ts";
-import type { DependencyDescription, RunEvent } from "../../../timeline/run-events.ts";
+import type {
+  DependencyDescription,
+  OtherServerEvent,
+  RunEvent,
+} from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";
 import type { CodedDoubt, MissedDependency } from "../findings/doubt.ts";
+import type { CodedRisk } from "../results/risk.ts";
 
 /** The servers besides Kafka that a run has and has not broken. */
 export interface DependencyScope {
@@ -44,7 +49,8 @@ export class DependencyUse implements EventReader {
   #described: readonly DependencyDescription[] = [];
   readonly #called = new Set<string>();
   readonly #broken = new Set<string>();
-  readonly #undescribed: string[] = [];
+  readonly #undescribed: OtherServerEvent[] = [];
+  #coversServers = false;
   /** Whether the current step tests a hanging call. Other steps hold a call only to time a kill, which is no dependency fault. */
   #isHangPlaying = false;
   /**
@@ -58,12 +64,13 @@ export class DependencyUse implements EventReader {
       this.#described = event.dependencies;
       // Without a relay, the run cannot see the calls to a server. Assume that it is called.
       for (const { name, noRelay } of this.#described) if (noRelay) this.#called.add(name);
-    } else if (event.kind === "other-server") this.#undescribed.push(event.address);
-    else if (event.kind === "faults-chosen")
+    } else if (event.kind === "other-server") this.#undescribed.push(event);
+    else if (event.kind === "faults-chosen") {
+      this.#coversServers = event.coversServers === true;
       this.#mustBreakAll = event.fromSets.some(
         (name) => COMBINATIONS.get(name)?.fault.outcomes?.tcp,
       );
-    else if (event.kind === "step-begin")
+    } else if (event.kind === "step-begin")
       this.#isHangPlaying = event.names.some((name) => /^(dependency-hang|waiting\/)/.test(name));
     else if (event.kind === "dependency-call") {
       this.#called.add(event.endpoint);
@@ -82,7 +89,7 @@ export class DependencyUse implements EventReader {
       broken: names.filter((name) => this.#broken.has(name)),
       spared: names.filter((name) => this.#called.has(name) && !this.#broken.has(name)),
       unused: names.filter((name) => !this.#called.has(name)),
-      undescribed: this.#undescribed,
+      undescribed: this.#undescribed.map(({ address }) => address),
     };
     // Two kinds of dependency need no call: a webhook, which may only take dead letters, and a Compose service that was
     // never called, which may not belong to the application.
@@ -92,6 +99,16 @@ export class DependencyUse implements EventReader {
         : { name, origin, noRelay, needsFault: this.#mustBreakAll },
     );
     return withMissed(scope, required);
+  }
+
+  /** A risk for each server that the user has not named, so that no fault could reach it. */
+  get risks(): CodedRisk[] {
+    if (!this.#coversServers) return [];
+    return this.#undescribed.map(({ address, dependency = address }) => ({
+      code: "server-without-fault",
+      subjects: [address],
+      dependency,
+    }));
   }
 
   /** Returns a doubt for each dependency that lacks its fault or call, unless the run has ended early, which explains that. */

@@ -4,7 +4,8 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning, Exposure } from "../results/warning.ts";
 import { clientFix, generalFix } from "../findings/fix.ts";
-import { skippablePartitionsOf } from "./skipped-partition.ts";
+import type { CodedRisk } from "../results/risk.ts";
+import { ONE_PARTITION_PER_SEND, skippablePartitionsOf } from "./skipped-partition.ts";
 import type { Fix } from "../results/cause.ts";
 
 /** A producer, and the configuration of its topic while it produced. */
@@ -37,28 +38,39 @@ const RULES = {
 export function findExposures(evidence: Evidence, areSinksUnique: boolean): CodedWarning[] {
   const usages = usagesOf(evidence);
   // The cast is safe, because `RULES` is an object literal and has no other keys.
-  const warnings = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) => {
-    const affected = usages.flatMap((usage) => {
-      const fix = RULES[code](usage, evidence);
-      return fix === false ? [] : { fix, ...usage };
-    });
-    // Producers with different libraries need different fixes.
-    return [...Map.groupBy(affected, ({ fix }) => JSON.stringify(fix)).values()].map((group) => {
-      const acks = [0, 1].filter((level) => group.some((usage) => usage.acks.has(level)));
-      return { code, acks, fix: group[0].fix, ...namesOf(group) };
-    });
-  });
+  const warnings = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) =>
+    exposuresOf(evidence, code, usages),
+  );
   return [...warnings, ...findRedelivery(evidence, areSinksUnique)];
 }
 
+/** Returns the risks of the producers with acks=0 or 1, among those that `isWanted`. */
+export function findWeakAcks(evidence: Evidence, isWanted: (usage: Usage) => boolean): CodedRisk[] {
+  const code = "acks-below-all";
+  return exposuresOf(evidence, code, usagesOf(evidence).filter(isWanted)).map(
+    ({ acks, fix, topics }) => ({ code, subjects: topics, acks, fix }),
+  );
+}
+
+function exposuresOf(evidence: Evidence, code: keyof typeof RULES, usages: readonly Usage[]) {
+  const affected = usages.flatMap((usage) => {
+    const fix = RULES[code](usage, evidence);
+    return fix === false ? [] : { fix, ...usage };
+  });
+  // Producers with different libraries need different fixes.
+  return [...Map.groupBy(affected, ({ fix }) => JSON.stringify(fix)).values()].map((group) => {
+    const acks = [0, 1].filter((level) => group.some((usage) => usage.acks.has(level)));
+    return { code, acks, fix: group[0].fix, ...namesOf(group) };
+  });
+}
+
 /** Returns a warning if kafkajs may have resolved a send() without the records of one partition. */
-export function findSkippablePartitions(evidence: Evidence): CodedWarning[] {
+export function findSkippablePartitions(evidence: Evidence): (CodedWarning & Exposure)[] {
   const exposed = [...evidence.clientIds].flatMap((clientId) =>
     skippablePartitionsOf(evidence, clientId).map(({ topic }) => ({ topic, clientId })),
   );
   if (exposed.length === 0) return [];
-  const fix: Fix = { changes: ["one-partition-per-send"], library: "kafkajs" };
-  return [{ code: "kafkajs-skips-partition", fix, ...namesOf(exposed) }];
+  return [{ code: "kafkajs-skips-partition", fix: ONE_PARTITION_PER_SEND, ...namesOf(exposed) }];
 }
 
 /** Returns a usage for each producer of the application and each topic to which it has written. */

@@ -2,6 +2,12 @@
 // theirs. If a partition has moved to one that has, the send() resolves without its records (kafkajs#1303 and #1798).
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
+import type { Fix } from "../results/cause.ts";
+
+export const ONE_PARTITION_PER_SEND: Fix = {
+  changes: ["one-partition-per-send"],
+  library: "kafkajs",
+};
 
 /**
  * Returns the partitions that a client may have left out of a send(). The ledger does not show which requests belong to one

@@ -78,17 +78,20 @@ export function explainAbsences(
   return absences;
 }
 
-/** Returns the number of `unchecked` inputs that a group has committed past, so that it would not read them after a restart. */
-export function countCommittedUnchecked(
+/** Returns the topic of each `unchecked` input that a group has committed past, so that it would not read it after a restart. */
+export function findCommittedUnchecked(
   evidence: Evidence,
   arrivals: IdSearch & { readonly absences: ReadonlyMap<number, Absence> },
-): number {
+): Map<number, string> {
   const positions = new Positions(evidence);
   const { absences } = arrivals;
   const unchecked = [...absences.keys()].filter((input) => absences.get(input) === "unchecked");
-  return [...idHistoriesOf(evidence, arrivals, unchecked)].filter(([, { copies }]) =>
-    copies.some((copy) => positions.isPassed(copy)),
-  ).length;
+  const topics = new Map<number, string>();
+  for (const [input, { copies }] of idHistoriesOf(evidence, arrivals, unchecked)) {
+    const passed = copies.find((copy) => positions.isPassed(copy));
+    if (passed !== undefined) topics.set(input, passed.log.topic);
+  }
+  return topics;
 }
 
 /** For each sink and partition, the lowest and highest offset of the inputs that have reached that sink. */

@@ -1,8 +1,11 @@
+import { CONSOLE_CLIENT_ID } from "../../../intercept/call.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import type {
   DeleteRecordsEvent,
   LedgerEvent,
   OffsetFetchEvent,
+  UnsafeTopic,
+  UnsafeTopicsEvent,
 } from "../../../timeline/events.ts";
 import type { AuditSource } from "../../../timeline/source.ts";
 import { Activity } from "./activity.ts";
@@ -39,6 +42,8 @@ export class Evidence {
   readonly suspects = new SuspectCollector();
   readonly compaction = new Compaction(this);
   readonly lostAborts: readonly LostAbort[];
+  /** The topics that a client has made unsafe. What the user has chosen in the console, or a feed has copied, is not among them. */
+  readonly unsafeTopics: UnsafeTopic[] = [];
   /** The client ids that produced, fetched or committed. */
   readonly clientIds = new Set<string>();
   /**
@@ -162,8 +167,8 @@ export class Evidence {
       case "end-transaction":
         this.transactions.read(event);
         break;
-      case "delete-records":
-        this.#readDeletion(event);
+      default:
+        this.#readAdministration(event);
     }
   }
 
@@ -172,8 +177,11 @@ export class Evidence {
     if (this.cluster.isSampled) this.consumers.readOffsetFetch(event);
   }
 
-  #readDeletion({ partitions }: DeleteRecordsEvent): void {
-    for (const each of partitions) this.logs.of(each)?.noteDeletion(each.offset);
+  #readAdministration(event: DeleteRecordsEvent | UnsafeTopicsEvent): void {
+    if (event.kind === "delete-records")
+      for (const each of event.partitions) this.logs.of(each)?.noteDeletion(each.offset);
+    else if (![CONSOLE_CLIENT_ID, FEED_CLIENT_ID].includes(event.clientId))
+      this.unsafeTopics.push(...event.topics);
   }
 
   #readSend(send: Send, { identities }: IdentifiedBatch): void {

@@ -41,7 +41,7 @@ export type CodedDoubt =
  * Whether a run with several jobs or shards drops this doubt from its parts. A part may get no scenario that applies, so only
  * the whole run must hit the application and each dependency. No check may rely on such a doubt to prevent a pass.
  */
-export function isAboutWholeRun({ code }: { code?: CodedDoubt["code"] | undefined }): boolean {
+export function isAboutWholeRun({ code }: { code?: string | undefined }): boolean {
   return code === "no-fault-hit";
 }
 

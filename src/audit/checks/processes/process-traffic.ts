@@ -88,6 +88,11 @@ export class ObservedTraffic implements TrafficView {
     return new Set([...this.#writtenTopics.values()].flatMap((counts) => [...counts.keys()]));
   }
 
+  /** The topics to which the application has written with acks=0 or 1. */
+  get topicsWithWeakAcks(): Set<string> {
+    return new Set(this.#writtenTopics.get(false)?.keys());
+  }
+
   /** The groups that have members, and could still commit for the first time. */
   get uncommittedGroups(): GroupTraffic[] {
     return [...this.groups.values()].filter(

@@ -1,5 +1,6 @@
 import type { FaultKind } from "../../../faults/model/faults.ts";
 import type { Library } from "./cause.ts";
+import type { TestFault } from "./risk.ts";
 
 /** The kinds of finding, in the order in which a report lists them. docs/testing/findings.md defines each. */
 export const FINDING_KINDS = [
@@ -57,10 +58,19 @@ export interface AuditOptions {
    * an upper bound. With `{ atMost: n }`, fewer pass too. Default: any such record makes the audit inconclusive.
    */
   readonly failedWrites?: number | { readonly atMost: number } | undefined;
+  /**
+   * The risks that you accept, which would otherwise make the audit inconclusive. An entry is a risk's code, such as
+   * `acks-below-all`, or a code and a topic, such as `acks-below-all:metrics`. No entry excuses a finding.
+   */
+  readonly allow?: readonly string[] | undefined;
 }
 
-/** The options of an audit that a run may ask for while it goes on. */
+/** The options of an audit, and what its caller knows besides the timeline. */
 export interface AuditRequest extends AuditOptions {
+  /** Set for the audit of a traffic: when that began. Earlier writes and findings do not count, and neither do failed writes. */
+  readonly trafficStartMs?: number | undefined;
+  /** The faults of the test, of which one must have hit. A run has its coverage instead. */
+  readonly testFaults?: readonly TestFault[] | undefined;
   /** Set for an audit of a run so far, which only explains a likely finding: the inputs to treat as missing. */
   readonly presumedMissing?: readonly number[] | undefined;
 }

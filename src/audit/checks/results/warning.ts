@@ -14,7 +14,7 @@ interface Topics {
   readonly topics: readonly string[];
 }
 
-/** Something that is worth knowing, and does not change the verdict. src/audit/report/findings/warnings.ts has the words for each code. */
+/** Something that is worth knowing, and does not change the verdict, although a risk of the same code does. src/audit/report/findings/warnings.ts has the words for each code. */
 export type CodedWarning = Coded<{
   "acks-below-all": Exposure & { acks: readonly number[] };
   "no-idempotence": Exposure;

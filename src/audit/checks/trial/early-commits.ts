@@ -1,5 +1,10 @@
 import type { EarlyCommit, OutputView } from "../../../faults/model/application.ts";
-import type { GroupLagEvent, RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
+import type {
+  GroupLagEvent,
+  RequestEvent,
+  RunEvent,
+  SinkReadEvent,
+} from "../../../timeline/run-events.ts";
 import type { Deliveries } from "../inputs/deliveries.ts";
 import { TIMES } from "../common/times.ts";
 import type { ObservedTraffic } from "../processes/process-traffic.ts";
@@ -21,6 +26,8 @@ interface Passed {
 export class EarlyCommits implements OutputView {
   hasCommittedEarly = false;
   clearedMs = -Infinity;
+  /** The inputs that a commit has passed before their output while no fault could delay that, or its reading. */
+  readonly passedWithoutFault = new Set<number>();
   readonly #deliveries: Deliveries;
   readonly #traffic: ObservedTraffic;
   /** The inputs that no commit has passed yet. */
@@ -28,6 +35,8 @@ export class EarlyCommits implements OutputView {
   #passed: Passed[] = [];
   /** By sink, when its last two reads ended. Reads do not overlap, so the second began after the first. */
   readonly #readsMs = new Map<string, readonly [number, number]>();
+  /** By sink, a time before its last read from the beginning. Only such a read finds an output that came before its id. */
+  readonly #scansMs = new Map<string, number>();
   /** By connection, when it last carried a commit. */
   readonly #commitsMs = new Map<number, number>();
   /** By partition of the input, the connection that last carried its commit. */
@@ -35,7 +44,10 @@ export class EarlyCommits implements OutputView {
   #gapsMs: number[] = [];
   #firstCommitMs = Infinity;
   #stepBeginMs = -Infinity;
+  #stepEndMs = -Infinity;
   #nowMs = 0;
+  /** When the application last recovered. It is Infinity from the beginning of a step until then. */
+  #recoveredMs = Infinity;
 
   /** `deliveries` and `traffic` must read each event before this does. */
   constructor(deliveries: Deliveries, traffic: ObservedTraffic) {
@@ -93,21 +105,36 @@ export class EarlyCommits implements OutputView {
     return { topic, partition, offset, clientPort: this.#committers.get(partition) ?? null };
   }
 
+  /** Whether the application reads its own writes: the first stage of a pipeline rightly commits before the last one has its output. */
+  get isPipeline(): boolean {
+    const { lags, writtenTopics } = this.#traffic;
+    return lags
+      .values()
+      .some(({ offsets }) => offsets.some(({ topic }) => writtenTopics.has(topic)));
+  }
+
   carriesCommits(clientPort: number): boolean {
     return this.#commitsMs.has(clientPort);
   }
 
   read(event: RunEvent): void {
     this.#nowMs = event.timeMs;
+    this.#readRecovery(event);
     if (event.kind === "input") this.#uncommitted.push(this.#deliveries.ids.length - 1);
     else if (event.kind === "step-begin") this.#stepBeginMs = event.timeMs;
     else if (event.kind === "request") this.#readRequest(event);
     else if (event.kind === "group-lag") this.#readOffsets(event.timeMs);
-    else if (event.kind === "sink-read" && event.error === null)
-      this.#readSink(event.sink, event.timeMs);
+    else if (event.kind === "sink-read" && event.error === null) this.#readSink(event);
     const { lags } = this.#traffic;
     if (lags.size > 0 && this.#passed.every(({ timeMs }) => timeMs < this.#stepBeginMs))
       this.clearedMs = Math.min(...Array.from(lags.values(), ({ startMs }) => startMs));
+  }
+
+  #readRecovery(event: RunEvent): void {
+    if (event.kind === "step-begin") this.#recoveredMs = Infinity;
+    else if (event.kind === "step-end") this.#stepEndMs = event.timeMs;
+    else if (event.kind === "wait-end" && this.#stepEndMs >= this.#stepBeginMs)
+      this.#recoveredMs = Math.min(this.#recoveredMs, event.timeMs);
   }
 
   #readRequest({ request: { api, errors, topics, sender, timestampMs } }: RequestEvent): void {
@@ -134,15 +161,11 @@ export class EarlyCommits implements OutputView {
     }
   }
 
-  /**
-   * Returns the offset that all groups have reached, by partition of the input. Returns none for an application that
-   * reads its own writes: the first stage of a pipeline rightly commits before the last one has its output.
-   */
+  /** Returns the offset that all groups have reached, by partition of the input. Returns none for a pipeline. */
   #committedOffsets(): Map<number, number> {
-    const { lags, writtenTopics } = this.#traffic;
-    const all = [...lags.values()].flatMap(({ offsets }: GroupLagEvent) => offsets);
+    const all = [...this.#traffic.lags.values()].flatMap(({ offsets }: GroupLagEvent) => offsets);
     const committed = new Map<number, number>();
-    if (all.some(({ topic }) => writtenTopics.has(topic))) return committed;
+    if (this.isPipeline) return committed;
     for (const { topic, partition, offset } of all) {
       if (topic === this.#deliveries.source?.topic)
         committed.set(partition, Math.min(offset, committed.get(partition) ?? Infinity));
@@ -150,14 +173,27 @@ export class EarlyCommits implements OutputView {
     return committed;
   }
 
-  #readSink(sink: string, timeMs: number): void {
+  #readSink({ sink, timeMs, isRescan }: SinkReadEvent & RunEvent): void {
     for (const passed of this.#passed) {
       const pending = passed.inputs.filter((input) => this.#deliveries.isPending(input));
       this.hasCommittedEarly ||= pending.length < passed.inputs.length && this.#isConfirmed(passed);
       passed.inputs = pending;
     }
     this.#passed = this.#passed.filter(({ inputs }) => inputs.length > 0);
-    this.#readsMs.set(sink, [this.#readsMs.get(sink)?.[1] ?? -Infinity, timeMs]);
+    const previousMs = this.#readsMs.get(sink)?.[1] ?? -Infinity;
+    this.#readsMs.set(sink, [previousMs, timeMs]);
+    if (isRescan === true) this.#scansMs.set(sink, previousMs);
+    const { sinks } = this.#deliveries;
+    const scannedMs = Math.min(...sinks.map(({ name }) => this.#scansMs.get(name) ?? -Infinity));
+    for (const passed of this.#passed) {
+      if (
+        passed.timeMs < this.#recoveredMs ||
+        passed.timeMs > scannedMs ||
+        !this.#isConfirmed(passed)
+      )
+        continue;
+      for (const input of passed.inputs) this.passedWithoutFault.add(input);
+    }
   }
 
   /** The view of a sink lags, so only a read that began after the commit shows that the output is missing. */

@@ -13,6 +13,9 @@ import { Steps } from "../verdict/steps.ts";
 import { RunViews } from "./views.ts";
 import type { CodedWarning } from "../results/warning.ts";
 import { KnownEntries } from "../verdict/known.ts";
+import type { EarlyCommitCount, RunRisks } from "../verdict/risks.ts";
+import { findCommittedUnchecked } from "../evidence/absences.ts";
+import { EarlyCommits } from "./early-commits.ts";
 
 /** Overrides the liveness result if the run itself was killed. Its timeline is truncated, so it proves no stall and no loss. */
 const UNFINISHED = {
@@ -37,6 +40,7 @@ export interface CheckedRun {
   readonly wrongOutput: WrongOutput | undefined;
   readonly doubts: readonly CodedDoubt[];
   readonly warnings: readonly CodedWarning[];
+  readonly risks: RunRisks;
 }
 
 /**
@@ -55,10 +59,12 @@ export function readRun(
   const dependencies = new DependencyUse();
   const rate = new ProcessingRate(evidence, views);
   const steps = new Steps(views.liveness);
+  const commits = new EarlyCommits(views.deliveries, views.traffic);
+  const readers = [views, coverage, known, dependencies, rate, steps, commits];
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
-    for (const reader of [views, coverage, known, dependencies, rate, steps]) reader.read(event);
+    for (const reader of readers) reader.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "unsupported-request") warnings.push({ ...event, code: event.kind });
   }
@@ -94,7 +100,31 @@ export function readRun(
       doubtSchemas(decoder, deliveries),
     ),
     warnings: [...warnings, ...rate.warnings()],
+    risks: {
+      traffic: views.traffic,
+      hasInput: deliveries.source !== null,
+      earlyCommits: arrivals === null ? [] : countEarlyCommits(evidence, arrivals, commits),
+      servers: dependencies.risks,
+    },
   };
+}
+
+/** Counts the inputs that were committed before their output: those that arrived later, and the last ones, which never did. */
+function countEarlyCommits(
+  evidence: Evidence,
+  arrivals: Arrivals,
+  commits: EarlyCommits,
+): EarlyCommitCount[] {
+  if (commits.isPipeline) return [];
+  const { source, expectedSinks } = arrivals.deliveries;
+  const topics = findCommittedUnchecked(evidence, arrivals);
+  for (const input of commits.passedWithoutFault.intersection(arrivals.arrived))
+    topics.set(input, source?.topic ?? "");
+  const areSinksTopics = commits.topics.length === expectedSinks.length;
+  return Array.from(
+    Map.groupBy(topics.values(), (topic) => topic),
+    ([topic, { length }]) => ({ topic, earlyCommitCount: length, areSinksTopics }),
+  );
 }
 
 /** Returns the results of the waits and, from those and the final reads of the sinks, the arrivals. */

@@ -1,5 +1,5 @@
 import type { LivenessResult } from "../liveness/liveness.ts";
-import type { AuditOptions, FindingKind } from "../results/types.ts";
+import type { AuditOptions, AuditRequest, FindingKind } from "../results/types.ts";
 import type { CodedFinding } from "../findings/findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -43,7 +43,7 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
 /** Returns the doubts: the gaps in the evidence that prevent a pass even if no finding is an error. */
 export function findDoubts(
   evidence: Evidence,
-  options: AuditOptions,
+  options: AuditRequest,
   run: RunResults | undefined,
   results: CheckResults,
 ): CodedDoubt[] {
@@ -73,7 +73,8 @@ export function findDoubts(
         ]),
     ...(run === undefined ? [] : doubtReusedIds(run.deliveries)),
     ...doubtCommits(options, results.uncheckedGroups),
-  ];
+    // A traffic's own count shows whether a failed write was reported to the test.
+  ].filter(({ code }) => code !== "failed-writes" || options.trafficStartMs === undefined);
   // Any other doubt says more precisely why nothing was checked.
   if (run === undefined)
     return doubts.length > 0 ? doubts : doubtUnchecked(evidence, options, results.findings);

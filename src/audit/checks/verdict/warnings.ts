@@ -1,5 +1,5 @@
 import { isFlushMsIgnored } from "../../../base/flush-config.ts";
-import { countCommittedUnchecked } from "../evidence/absences.ts";
+import { findCommittedUnchecked } from "../evidence/absences.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning } from "../results/warning.ts";
@@ -31,7 +31,7 @@ export function findWarnings(
     findings.every(({ fault }) => fault === null);
   const areSinksUnique =
     arrivals?.areAllRead === true && arrivals.sinks.every(({ repeats }) => repeats.size === 0);
-  const count = arrivals === null ? 0 : countCommittedUnchecked(evidence, arrivals);
+  const count = arrivals === null ? 0 : findCommittedUnchecked(evidence, arrivals).size;
   return [
     ...(count > 0 ? [{ code: "committed-without-output", count } as const] : []),
     ...(wasIdle ? [{ code: "idle-during-faults" } as const] : []),

@@ -8,9 +8,12 @@ import { agree, list, records, type WordsByCode, wordsOf } from "../text/grammar
 import type { AuditReport, Warning } from "../model/types.ts";
 import { formatEntry } from "./known.ts";
 
+export const KAFKAJS_BUG =
+  "It can resolve a send() to several partitions without the one whose leader has changed, on Apache Kafka too " +
+  "(https://github.com/tulios/kafkajs/issues/1303).";
+
 /** The words for each warning. A code without them does not compile. */
 const WORDS: WordsByCode<CodedWarning, string> = {
-  // The pytest and JUnit packages match the start and the end of this message.
   "acks-below-all": ({ acks }) =>
     `With ${list(acks.map(acksConfig))}, Kafka can lose unreplicated records when a leader fails, whether or not any were lost here.`,
   "no-idempotence": () => "Without idempotence, a retry can store a record twice or out of order.",
@@ -24,10 +27,7 @@ const WORDS: WordsByCode<CodedWarning, string> = {
   "unclean-election": () =>
     "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
   "kafkajs-skips-partition": ({ topics }) =>
-    `kafkajs may have dropped records for ${list(topics)} that the audit cannot see. ` +
-    "It can resolve a send() to several partitions without the one whose leader has changed, on Apache Kafka too " +
-    "(https://github.com/tulios/kafkajs/issues/1303). " +
-    "This warning stays after the fix, so compare the records that you have sent with those in the topic, which cluster.readTopic() returns.",
+    `kafkajs may have dropped records for ${list(topics)} that the audit cannot see. ${KAFKAJS_BUG}`,
   redelivery: ({ count, fix }) =>
     `${records(count)} ${agree(count, "was", "were")} delivered again, as is normal after a rebalance, restart or lost response.` +
     (fix === null ? " The sinks show no duplicate." : ""),

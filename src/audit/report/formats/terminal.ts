@@ -22,7 +22,7 @@ import { summaryOf } from "../summary/summary.ts";
 import { labeledReplaysOf } from "../summary/target-text.ts";
 import { countOf, formatCount, formatList } from "../text/grammar.ts";
 import { formatSeconds } from "../text/values.ts";
-import type { Finding, Step, Warning } from "../model/types.ts";
+import type { Doubt, Finding, Step, Warning } from "../model/types.ts";
 import {
   describeShrinking,
   formatExplorationProgress,
@@ -140,6 +140,7 @@ function stepReporter(log: ProgressLog, part: number | null): Reporter {
         log.say(`${prefix}The records of the likely finding have arrived, maybe too late.`);
       else log.setApart(likelyLines(log, prefix, finding, audited));
     },
+    onRisk: (risk) => log.announce(risk),
     onWarning(sentence) {
       if (!log.notices.has(sentence)) log.say(prefix + sentence);
       log.notices.add(sentence);
@@ -213,6 +214,7 @@ function trialsReporter(log: ProgressLog): Reporter {
       const quiet: Reporter = {
         onStartProgress: (sentence) => log.say(sentence),
         onOutput: (text) => log.makeWayFor(text),
+        onRisk: (risk) => log.announce(risk),
       };
       if (scenarios === undefined) return quiet;
       log.say(`Part ${job}: Starting a cluster for ${countOf(scenarios.length, "scenario")}.`);
@@ -266,6 +268,20 @@ class ProgressLog {
 
   say(text: string): void {
     this.print(this.wrap("", text));
+  }
+
+  /** Prints a risk, unless another trial has had it. */
+  announce({ reason, remedy }: Doubt): void {
+    if (this.notices.has(reason)) return;
+    this.notices.add(reason);
+    this.setApart([
+      ...this.wrap("", `This run cannot pass: ${reason}`, "inconclusive"),
+      ...this.wrap("  Remedy: ", remedy, "fix"),
+      ...this.wrap(
+        "  ",
+        "You can stop here with Ctrl-C. The run goes on, because it may still find a loss.",
+      ),
+    ]);
   }
 
   /** The blank lines make it stand out also without colors. */

@@ -1,7 +1,7 @@
 // The report of a run, and the interface through which a run tells its progress.
 import type { LikelyFinding } from "../../checks/trial/likely-findings.ts";
 import type { FindingKind } from "../../checks/results/types.ts";
-import type { AuditReport, Finding, SavedTrial, Step } from "./types.ts";
+import type { AuditReport, Doubt, Finding, SavedTrial, Step } from "./types.ts";
 import type { ScenarioResult } from "../../../faults/model/types.ts";
 import type {
   DistinctFailure,
@@ -139,6 +139,8 @@ export interface Reporter {
    * has the cause and the fix, if an audit of the run so far shows them.
    */
   onLikelyFinding?(finding: LikelyFinding | null, audited?: Finding): void;
+  /** The run has seen a risk that will keep it from passing. It goes on, because it may still find a loss. */
+  onRisk?(risk: Doubt): void;
   /** Called about twice a second. */
   onProgress?(progress: RunProgress): void;
   /** Something has happened that the report's `warnings` will list, or the baseline shows a sign of a wrong topic or password. */

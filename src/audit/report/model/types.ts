@@ -13,6 +13,7 @@ import type { CodedDoubt } from "../../checks/findings/doubt.ts";
 import type { StackFrame } from "../../checks/processes/stack-frames.ts";
 import type { StepFacts } from "../../checks/verdict/steps.ts";
 import type { EarlyEnd } from "../../../timeline/run-events.ts";
+import type { CodedRisk } from "../../checks/results/risk.ts";
 import type { CodedWarning } from "../../checks/results/warning.ts";
 import type { TargetInfo } from "../../../faults/model/fault-target.ts";
 
@@ -32,6 +33,10 @@ export interface AuditReport {
   readonly scope: "end-to-end" | "aggregate" | "brokers";
   /** The reasons why the audit cannot pass even without an error, such as an unreadable ledger. */
   readonly doubts: readonly Doubt[];
+  /** The risks that the user has not allowed. They are in `doubts` too, unless there is an error or a kill has tested them. */
+  readonly risks?: readonly Doubt[] | undefined;
+  /** The risks that the option `allow` has matched, each as its code and subject, such as `acks-below-all:metrics`. */
+  readonly allowed?: readonly string[] | undefined;
   /** The faults that have hit, and those that have not. Only the audit of a run has it. */
   readonly coverage?: FaultCoverage | undefined;
   /** The steps that the run has played, in order and part by part. An exploration has its points instead. */
@@ -150,10 +155,10 @@ export interface Advice extends Fix {
 /** A reason why neither a pass nor harm is shown. */
 export interface Doubt {
   /**
-   * The code of a check's doubt. `run-broke` means that the run could not be carried out: without an error, it then
+   * The code of a check's doubt, or of a risk. `run-broke` means that the run could not be carried out: without an error, it then
    * exits with 1. A doubt about the points of an exploration, or about a shard, may have no code.
    */
-  readonly code?: CodedDoubt["code"] | undefined;
+  readonly code?: CodedDoubt["code"] | CodedRisk["code"] | undefined;
   /** A sentence. */
   readonly reason: string;
   /** The option or change that settles it, as a sentence. */

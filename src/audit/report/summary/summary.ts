@@ -65,7 +65,9 @@ export function summaryOf(report: Report): Summary {
     ],
     warnings: [
       ...Array.from(warned.values(), warnedKindEntry),
-      ...report.warnings.map(warningEntry),
+      ...report.warnings
+        .filter(({ code }) => report.doubts.every((doubt) => doubt.code !== code))
+        .map(warningEntry),
       ...unsupportedEntries(report.target, report.run?.unsupportedScenarios ?? []),
     ],
     details: [...describeStepTotals(report), ...describeDetails(report)],

@@ -10,6 +10,7 @@ import {
 import type { AuditReport, Finding } from "../model/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../findings/assumptions.ts";
 import { titleWordsOf } from "../findings/findings.ts";
+import { describeAllowed } from "../findings/risks.ts";
 import type { Part, Report } from "../model/reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target-text.ts";
@@ -90,6 +91,7 @@ export function conclusionOf(report: Report): Conclusion {
       notes: [
         ...notes,
         ...describeScope(report),
+        ...describeAllowed(report),
         ...describeAssumptions(report.assumptions, remedy),
       ],
     };

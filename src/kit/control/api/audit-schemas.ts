@@ -100,6 +100,13 @@ const finding = z.object({
   sameRecordsAs: z.enum(FINDING_KINDS).optional(),
 });
 
+const doubt = z.object({
+  code: code<NonNullable<Doubt["code"]>>().optional(),
+  reason: z.string(),
+  remedy: z.string(),
+  quotes: quotes.optional(),
+});
+
 const warning = z.object({
   code: code<Warning["code"]>(),
   message: z.string(),
@@ -130,16 +137,9 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
   verdict: z.enum(VERDICTS),
   ok: z.boolean().describe("Whether the verdict is passed"),
   scope: z.enum(["end-to-end", "aggregate", "brokers"]),
-  doubts: z
-    .array(
-      z.object({
-        code: code<NonNullable<Doubt["code"]>>().optional(),
-        reason: z.string(),
-        remedy: z.string(),
-        quotes: quotes.optional(),
-      }),
-    )
-    .describe("Why the audit cannot pass even without an error"),
+  doubts: z.array(doubt).describe("Why the audit cannot pass even without an error"),
+  risks: z.array(doubt).optional().describe("The risks that the option allow lacks"),
+  allowed: texts.optional().describe("The risks that the option allow has matched"),
   coverage: z.object({ hit: texts, missed: texts, untested: texts, skipped: texts }).optional(),
   dependencies: z
     .object({

@@ -20,6 +20,7 @@ import { auditReport } from "./audit-schemas.ts";
 import {
   addresses,
   affectedNodes,
+  allowEntry,
   clusterInfo,
   config,
   count,
@@ -69,6 +70,13 @@ export interface Operation {
 const { nodes } = schemaOf("kill");
 const { topic, partition } = schemaOf("move-leader");
 const nothing = input({});
+const sinkTopic = topic
+  .optional()
+  .describe("The topic in which the traffic counts, unless its sink is a function");
+const allow = z
+  .array(allowEntry)
+  .optional()
+  .describe("The untested risks to accept, each as CODE or CODE:SUBJECT");
 const position = z.object({ partition: count, offset: z.int() });
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
@@ -170,6 +178,7 @@ const TABLE = {
         .describe(
           "The number of records whose write the test has seen fail, exactly or at most; more fail the audit",
         ),
+      allow,
       ...wait,
     }),
     output: auditReport,
@@ -435,6 +444,40 @@ const TABLE = {
     }),
     arguments: ["topic"],
     example: { topic: "orders" },
+  },
+  recordTraffic: {
+    group: "Topics and groups",
+    kind: "mutation",
+    summary: "Tell later audits that a traffic has counted its records in its topic or its sink",
+    input: input({
+      topic,
+      sinkTopic,
+      earlyCommitCount: count.describe(
+        "The records that were committed while the sink lacked them",
+      ),
+    }),
+    output: nothing,
+    arguments: ["topic"],
+    example: { topic: "orders", earlyCommitCount: 0 },
+  },
+  auditTraffic: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Audit what has happened to a traffic's topic and its sink since it began",
+    input: input({
+      topic,
+      sinkTopic,
+      durationMs: count.describe("How long ago the traffic began, in milliseconds"),
+      faultIds: z
+        .array(count)
+        .optional()
+        .describe("The faults of its test, of which one must have hit"),
+      allow,
+      ...wait,
+    }),
+    output: auditReport,
+    arguments: ["topic"],
+    example: { topic: "orders", durationMs: 10_000 },
   },
   diagnoseWrites: {
     group: "Topics and groups",

@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { problemOfEntry } from "../../../audit/checks/results/risk.ts";
 import { diskRule } from "../../../base/disk-fault-schema.ts";
 import { ACTION_NAMES } from "../../../intercept/faults/actions.ts";
 import { APIS } from "../../../protocol/apis.ts";
@@ -232,3 +233,10 @@ export const loggedRequest: z.ZodType<LoggedRequest> = z.object({
   errors: z.array(z.string()).nullable(),
   fault: z.object({ id: count, action: z.enum(ACTION_NAMES) }).nullable(),
 });
+
+/** An entry of the option `allow`. */
+export const allowEntry = z
+  .string('must be text, such as "acks-below-all:metrics", with no space after the colon')
+  .refine((entry) => problemOfEntry(entry) === undefined, {
+    error: ({ input: entry }) => problemOfEntry(String(entry)),
+  });

@@ -2,6 +2,7 @@ import type { AuditOptions } from "../../../audit/checks/results/types.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
 import { type ScenarioName, isCrashScenario } from "../../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../../faults/model/faults.ts";
+import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../../client/errors.ts";
@@ -81,6 +82,7 @@ export class Cluster {
   /** The request faults and disk faults that were injected through this object. Other tests may share the cluster. */
   readonly #faults: Fault[] = [];
   readonly #closed = new AbortController();
+  #crashCount = 0;
   #closing: Promise<void> | null = null;
 
   private constructor(connection: Connection, credentials: Credentials) {
@@ -286,7 +288,15 @@ export class Cluster {
         this.#connection.call("readIds", { topic: name, ...from, ...wait }),
       readGroups: async (name) =>
         (await this.#connection.call("readGroups", { topic: name })).groups,
-      audit: (topics) => this.audit({ topics }),
+      countCrashes: () => this.#crashCount,
+      audits: {
+        record: (traffic) => this.#connection.call("recordTraffic", traffic),
+        run: (traffic) => this.#connection.call("auditTraffic", traffic),
+        listTopics: async () => {
+          const names = (await this.status()).partitions.map((each) => each.topic);
+          return [...new Set(names)].filter((name) => !isInternalTopic(name));
+        },
+      },
       partitionsOf: (name) => this.#partitionsOf(name),
       diagnose: (name, { durationMs }) =>
         this.#connection.call("diagnoseWrites", { topic: name, durationMs }),
@@ -500,6 +510,7 @@ export class Cluster {
     const result = await this.#connection.call("scenario", { ...aim, name });
     if (!isCrash || !result.metTraffic) return result;
     await crash?.();
+    this.#crashCount += 1;
     return { ...result, steps: [...result.steps, "The application crashed."] };
   }
 

@@ -4,6 +4,7 @@ import { sleep } from "../../../client/wait.ts";
 import type { WaitOptions } from "../api/types.ts";
 import { compare, type Comparison, type Sends, tallyOf } from "./comparison.ts";
 import { ConsumerWatch } from "./consumer-watch.ts";
+import { EarlyCommits } from "./early-commits.ts";
 import type { IdTally } from "./id-tally.ts";
 import { RowCount } from "./row-count.ts";
 import { SINK_TIMEOUT_MS, waitForSink } from "./sink-wait.ts";
@@ -52,6 +53,13 @@ export class Comparer {
     this.#sends = isKnown ? sends : { ...sends, rowCount: new RowCount() };
   }
 
+  /** The traffic's topic, and the one in which it counts unless its sink is a function. */
+  get topics(): { readonly topic: string; readonly sinkTopic: string | undefined } {
+    const { name: topic } = this.#topic;
+    const sink = this.#sinkOption ?? topic;
+    return { topic, sinkTopic: typeof sink === "string" ? sink : undefined };
+  }
+
   async watchConsumers(): Promise<void> {
     while (this.#watch !== null && this.isWatching && !this.#cluster.closed.aborted) {
       // `stop` reads the groups again, and reports the errors.
@@ -81,7 +89,41 @@ export class Comparer {
     return (await tallyOf(this.#sinkOf(this.#topic.name), this.#sends, options)).tally;
   }
 
-  async compare(options: WaitOptions, checksDuplicates: boolean): Promise<Comparison> {
+  /** Whether another topic has the traffic's ids and a consumer group. The first stage of such a pipeline rightly commits early. */
+  async #isPipeline(topics: readonly string[], options: WaitOptions): Promise<boolean> {
+    for (const topic of topics) {
+      if (topic === this.#topic.name || topic === this.#sinkOption) continue;
+      if ((await this.#cluster.readGroups(topic)).length === 0) continue;
+      if ((await tallyOf(this.#sinkOf(topic), this.#sends, options)).tally.ranges.size > 0)
+        return true;
+    }
+    return false;
+  }
+
+  /** Compares, and tells the cluster's audits what was counted. `isKilled` is whether the test has killed the consumer. */
+  async compare(
+    options: WaitOptions,
+    checksDuplicates: boolean,
+    isKilled: boolean,
+  ): Promise<Comparison> {
+    const { audits } = this.#cluster;
+    const early =
+      audits && this.#watch && !isKilled
+        ? new EarlyCommits(this.#watch, () => this.#readTopic(options))
+        : null;
+    const comparison = await this.#compare(options, checksDuplicates, early);
+    if (audits === undefined) return comparison;
+    const count = early?.ids.size ?? 0;
+    const isExempt = count > 0 && (await this.#isPipeline(await audits.listTopics(), options));
+    await audits.record({ ...this.topics, earlyCommitCount: isExempt ? 0 : count });
+    return comparison;
+  }
+
+  async #compare(
+    options: WaitOptions,
+    checksDuplicates: boolean,
+    early: EarlyCommits | null,
+  ): Promise<Comparison> {
     const watch = this.#watch;
     const isNew = (position: Position): boolean => watch !== null || this.#topic.isNew(position);
     if (this.#sinkOption === undefined) {
@@ -95,6 +137,7 @@ export class Comparer {
       acknowledgedCount: this.#sends.acknowledged.length,
       compare: (isFinal) =>
         compare(this.#sink, this.#sends, { timeoutMs }, (position) => isFinal && isNew(position)),
+      onReading: async (lacking, startMs) => early?.add(lacking, startMs),
       readProgress: watch && (async () => watch.progressIn(await this.#readTopic({ timeoutMs }))),
       checksDuplicates,
       timeoutMs,

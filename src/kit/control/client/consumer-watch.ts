@@ -1,3 +1,4 @@
+import { SystemClock } from "../../../base/clock.ts";
 import type { TopicGroup } from "../../../client/groups.ts";
 import type { IdTally } from "./id-tally.ts";
 
@@ -16,12 +17,19 @@ export interface Progress {
   readonly isUnreached: (id: string) => boolean;
 }
 
+/** The number of readings of the groups that are kept. They span a few seconds. */
+const KEPT_READINGS = 20;
+
+const clock = new SystemClock();
+
 /** Follows the consumer groups of a topic: those that have had members on it during a traffic, or have committed its records. */
 export class ConsumerWatch {
   readonly #topic: string;
   readonly #readGroups: () => Promise<readonly TopicGroup[]>;
   /** The groups, each with whether it has ever had a committed offset. */
   readonly #commits = new Map<string, boolean>();
+  /** The latest readings of the groups, each with the time at which it ended. */
+  #readings: readonly { readonly timeMs: number; readonly views: readonly TopicGroup[] }[] = [];
 
   constructor(topic: string, readGroups: () => Promise<readonly TopicGroup[]>) {
     this.#topic = topic;
@@ -35,6 +43,7 @@ export class ConsumerWatch {
   /** Reads the groups. `inTopic` reveals those that have come and gone between two readings, or that assign partitions themselves. */
   async update(inTopic?: IdTally): Promise<readonly TopicGroup[]> {
     const views = await this.#readGroups();
+    this.#readings = [...this.#readings, { timeMs: clock.nowMs(), views }].slice(-KEPT_READINGS);
     for (const { group, hasMembers, offsets } of views) {
       const hasConsumed = offsets.some(
         ({ partition, offset }) => offset > (inTopic?.ranges.get(partition)?.first ?? Infinity),
@@ -45,13 +54,26 @@ export class ConsumerWatch {
     return views;
   }
 
+  /** Returns the offset that all groups are known to have committed by a time, by partition. Any of them may write the sink. */
+  committedBy(timeMs: number): Map<number, number> {
+    const { views = [] } = this.#readings.findLast((each) => each.timeMs <= timeMs) ?? {};
+    const ofGroups = this.groups.map((group) =>
+      offsetsIn(views.filter((each) => each.group === group)),
+    );
+    return new Map(
+      Array.from(ofGroups[0]?.keys() ?? [], (partition) => [
+        partition,
+        Math.min(...ofGroups.map((offsets) => offsets.get(partition) ?? 0)),
+      ]),
+    );
+  }
+
   async progressIn(inTopic: IdTally): Promise<Progress> {
     const all = await this.update(inTopic);
     const behind = [...this.#commits].flatMap(([group, commits]) => {
       // A group has no view while its coordinator does not respond, and two while a former coordinator still does.
       const views = all.filter((each) => each.group === group);
-      const sorted = views.flatMap((each) => each.offsets).sort((a, b) => a.offset - b.offset);
-      const offsets = new Map(sorted.map(({ partition, offset }) => [partition, offset]));
+      const offsets = offsetsIn(views);
       const lags = [...inTopic.ranges].flatMap(([partition, { first, last }]) => {
         const lag = last + 1 - Math.max(first, offsets.get(partition) ?? 0);
         return lag > 0 ? `${lag} in ${this.#topic}-${partition}` : [];
@@ -67,6 +89,12 @@ export class ConsumerWatch {
         );
     return { groups: this.groups, behind, isUnreached };
   }
+}
+
+/** Returns the highest offset in the views of one group, by partition. */
+function offsetsIn(views: readonly TopicGroup[]): Map<number, number> {
+  const sorted = views.flatMap((each) => each.offsets).sort((a, b) => a.offset - b.offset);
+  return new Map(sorted.map(({ partition, offset }) => [partition, offset]));
 }
 
 function describe(

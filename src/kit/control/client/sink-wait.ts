@@ -13,6 +13,8 @@ export interface SinkWait {
    * because such rows may precede the first output.
    */
   readonly compare: (isFinal: boolean) => Promise<Comparison>;
+  /** Gets the ids that each reading has lacked, and a time just before it. */
+  readonly onReading: (lacking: readonly string[], startMs: number) => Promise<void>;
   /** Null if the sink is the topic itself, so that no consumer writes it. */
   readonly readProgress: (() => Promise<Progress>) | null;
   /** Whether the caller relies on an empty list of duplicates. */
@@ -52,6 +54,7 @@ export async function waitForSink(wait: SinkWait): Promise<Comparison> {
     const progress = needsProgress || isLast ? await wait.readProgress?.() : undefined;
     const round: Round = { wait, progress, isLast };
     const result = await compareIn(round);
+    if (result !== null) await wait.onReading(result.lost, startMs);
     if (result !== null && isSettled(result, round)) return result;
     // While the sink fills, only the timeout can end the wait.
     needsProgress = [0, wait.acknowledgedCount].includes(result?.lost.length ?? 0);

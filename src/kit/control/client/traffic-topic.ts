@@ -4,6 +4,7 @@ import type { TopicGroup } from "../../../client/groups.ts";
 import type { Position } from "../../../client/topic-read.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
+import type { InputOf } from "../api/operations.ts";
 import type { Fault } from "./fault.ts";
 import type { ReadIds } from "./sinks.ts";
 
@@ -12,11 +13,17 @@ export interface TrafficCluster {
   /** Aborts when the cluster closes. */
   readonly closed: AbortSignal;
   /** The request faults and disk faults that the test has injected, oldest first. The list grows. */
-  readonly faults: readonly Pick<Fault, "info">[];
+  readonly faults: readonly Pick<Fault, "id" | "info">[];
   readonly readIds: ReadIds;
   readonly readGroups: (topic: string) => Promise<readonly TopicGroup[]>;
+  /** The number of times that the test has killed its application, through the option `crash` of a scenario. */
+  readonly countCrashes: () => number;
   /** Absent if the brokers keep no ledger that can be read. */
-  readonly audit?: (topics: readonly string[]) => Promise<AuditReport>;
+  readonly audits?: {
+    readonly record: (traffic: InputOf<"recordTraffic">) => Promise<unknown>;
+    readonly run: (traffic: InputOf<"auditTraffic">) => Promise<AuditReport>;
+    readonly listTopics: () => Promise<readonly string[]>;
+  };
   /** Returns the topic's partitions in order, none if it is unknown, or null if no broker can tell. It waits for no election. */
   readonly partitionsOf: (topic: string) => Promise<readonly PartitionState[] | null>;
   /** Describes the writes to a topic during a wait that has failed. `start` is from before the first send. */

@@ -3,7 +3,10 @@ import { SystemClock } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { Deadline, Pending } from "../../../client/wait.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
-import type { FaultInfo, WaitOptions } from "../api/types.ts";
+import { findFaultsWithoutHit } from "../../../audit/checks/results/risk.ts";
+import type { AuditOptions } from "../../../audit/checks/results/types.ts";
+import { explainRisk } from "../../../audit/report/findings/risks.ts";
+import type { WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
 import { Comparer, type Consumers } from "./comparer.ts";
 import { type Outcome, Sender } from "./sender.ts";
@@ -58,11 +61,9 @@ export interface TrafficResult {
  */
 export interface TrafficEvidence extends TrafficResult {
   readonly topic: string;
-  /** When the traffic began, in ms since the epoch. */
-  readonly startMs: number;
   /** Null unless consumers write the sink. */
   readonly consumers: Consumers | null;
-  /** Null if there is none, or it has failed. */
+  /** The audit of its topic and its sink since it began. Null if the cluster has no audit, or it has failed after a loss. */
   readonly audit: AuditReport | null;
 }
 
@@ -79,7 +80,8 @@ export class Traffic {
   readonly #topic: TrafficTopic;
   readonly #sender: Sender;
   readonly #comparer: Comparer;
-  readonly #startMs = Date.now();
+  readonly #startMs = clock.nowMs();
+  readonly #earlierCrashCount: number;
   /** The number of the cluster's faults that were injected before this traffic. */
   readonly #earlierFaultCount: number;
   /** The faults that were injected during this traffic. Null until it stops. */
@@ -110,6 +112,7 @@ export class Traffic {
     sender.throwIfMisused();
     this.#cluster = cluster;
     this.#earlierFaultCount = cluster.faults.length;
+    this.#earlierCrashCount = cluster.countCrashes();
     this.#topic = new TrafficTopic(cluster, topic);
     const sends = { indexes: sender.indexes, acknowledged: sender.acknowledged, recordsPerSend };
     this.#comparer = new Comparer(cluster, this.#topic, sends, options.sink);
@@ -155,35 +158,43 @@ export class Traffic {
    * Rejects with `INVALID_ARGUMENT` if the ids cannot be seen: the topic has none of them, but has new records without any id.
    * It also does so if the topic has an id in records that differ, unless the traffic has {@link TrafficOptions.recordsPerSend}.
    */
-  stop(options: WaitOptions = {}): Promise<TrafficResult> {
-    return this.#stop(options, true);
+  async stop(options: WaitOptions = {}): Promise<TrafficResult> {
+    try {
+      const faults = await this.#stopSending(options);
+      const [risk] = findFaultsWithoutHit(await Promise.all(faults.map((fault) => fault.info())));
+      if (risk !== undefined) throw new ClusterError("INVALID_STATE", explainRisk(risk));
+      return await this.#compare(options, true);
+    } finally {
+      this.#comparer.isWatching = false;
+    }
   }
 
   /**
-   * Like `stop`, for `toHaveNoDataLoss`.
+   * Like `stop`, for `toHaveNoDataLoss`. It leaves faults without a hit to the audit, and rejects if that cannot be made.
    * @internal
    */
   async stopWithEvidence(
-    options: WaitOptions,
+    { allow, ...options }: Pick<AuditOptions, "allow"> & WaitOptions,
     checksDuplicates: boolean,
   ): Promise<TrafficEvidence> {
-    const result = await this.#stop(options, checksDuplicates);
-    const topic = this.#topic.name;
-    const consumers = this.#comparer.consumersOf(options);
-    // The audit only explains the result.
-    const audit = this.#cluster
-      .audit?.([...new Set([topic, consumers?.sinkTopic ?? topic])])
-      .catch(() => null);
-    return { ...result, topic, startMs: this.#startMs, consumers, audit: (await audit) ?? null };
+    try {
+      const faultIds = (await this.#stopSending(options)).map(({ id }) => id);
+      const result = await this.#compare(options, checksDuplicates);
+      const durationMs = Math.ceil(clock.nowMs() - this.#startMs);
+      const traffic = { ...this.#comparer.topics, durationMs, faultIds, allow };
+      // After a loss, the audit only explains it.
+      const audit = await this.#cluster.audits?.run(traffic).catch((error: unknown) => {
+        if (result.lost.length === 0) throw error;
+      });
+      const consumers = this.#comparer.consumersOf(options);
+      return { ...result, topic: this.#topic.name, consumers, audit: audit ?? null };
+    } finally {
+      this.#comparer.isWatching = false;
+    }
   }
 
-  #stop(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
-    return this.#stopAndCompare(options, checksDuplicates).finally(
-      () => (this.#comparer.isWatching = false),
-    );
-  }
-
-  async #stopAndCompare(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
+  /** Waits for the sends in flight, and resolves with the faults that were injected during the traffic. */
+  async #stopSending(options: WaitOptions): Promise<TrafficCluster["faults"]> {
     const sender = this.#sender;
     sender.isStopped = true;
     const faults = (this.#faults ??= this.#cluster.faults.slice(this.#earlierFaultCount));
@@ -197,9 +208,14 @@ export class Traffic {
       const message = `${problem} Call waitForAcks() before stop(). ${sender.describe()}`;
       throw new ClusterError("INVALID_STATE", message);
     }
-    checkAnyHit(await Promise.all(faults.map((fault) => fault.info())));
-    const comparison = await this.#comparer.compare(options, checksDuplicates);
-    return { acknowledged: [...sender.acknowledged], failed: [...sender.failed], ...comparison };
+    return faults;
+  }
+
+  async #compare(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
+    const { acknowledged, failed } = this.#sender;
+    const isKilled = this.#cluster.countCrashes() > this.#earlierCrashCount;
+    const comparison = await this.#comparer.compare(options, checksDuplicates, isKilled);
+    return { acknowledged: [...acknowledged], failed: [...failed], ...comparison };
   }
 
   async #waitFor(
@@ -248,17 +264,6 @@ export class Traffic {
         'see "Any fault of the leader" in docs/testing/clusters.md.',
     ];
   }
-}
-
-/** Throws if there are faults and none has hit, because an empty `lost` would then prove nothing. */
-function checkAnyHit(faults: readonly FaultInfo[]): void {
-  if (faults.length === 0 || faults.some(({ hits }) => hits > 0)) return;
-  const rules = faults.map(({ id, kind, rule }) => `${kind} fault ${id}, ${JSON.stringify(rule)}`);
-  throw new ClusterError(
-    "INVALID_STATE",
-    `No fault that was injected during the traffic has hit, so nothing was tested: ${rules.join("; ")}. ` +
-      "Check that the rule matches what the client and the broker do, and call the fault's waitForHit() before stop().",
-  );
 }
 
 function maxAcksInARow(outcomes: readonly Outcome[]): number {

@@ -1,25 +1,49 @@
-import type { InputOf, OutputOf } from "../../control/api/operations.ts";
+import type { AuditRequest } from "../../../audit/checks/results/types.ts";
+import type { OutputOf } from "../../control/api/operations.ts";
+import type { WaitOptions } from "../../control/api/types.ts";
 import { findObstacles } from "./high-watermark.ts";
-import type { Supervisor } from "./supervisor.ts";
+import type { Handlers, Supervisor } from "./supervisor.ts";
 
-/** Audits the cluster. With `endsRun`, it reads the run's events too, and saves the timeline. */
+/** The audits of a test, and the record of what its traffics have counted. */
+export const AUDIT_OPERATIONS = {
+  async audit(supervisor, input) {
+    return audit(supervisor, { ...input, testFaults: await supervisor.faults.ofTests() });
+  },
+
+  async auditTraffic(
+    supervisor,
+    { topic, sinkTopic = topic, durationMs, faultIds = [], ...options },
+  ) {
+    const trafficStartMs = supervisor.timeline.nowMs() - durationMs;
+    const testFaults = await Promise.all(faultIds.map((id) => supervisor.faults.get(id)));
+    const topics = [...new Set([topic, sinkTopic])];
+    return audit(supervisor, { ...options, topics, trafficStartMs, testFaults });
+  },
+
+  recordTraffic({ timeline }, { sinkTopic = null, ...traffic }) {
+    timeline.writer.append({ kind: "traffic-end", sinkTopic, ...traffic });
+    return Promise.resolve({});
+  },
+} satisfies Partial<Handlers>;
+
+/** Audits the cluster. With `endsRun` or `presumedMissing`, it reads the run's events too. `endsRun` also saves the timeline. */
 export async function audit(
   supervisor: Supervisor,
-  { timeoutMs, ...options }: InputOf<"audit">,
-  {
-    endsRun = false,
-    presumedMissing,
-  }: { endsRun?: boolean; presumedMissing?: readonly number[] } = {},
+  { timeoutMs, ...request }: AuditRequest & WaitOptions,
+  { endsRun = false } = {},
 ): Promise<OutputOf<"audit">> {
   const deadline = supervisor.deadline({ timeoutMs });
   const quorumProblems = (await supervisor.snapshot()).quorumProblems();
   await supervisor.backend.refreshLedger?.();
   const job = {
     target: supervisor.currentInfo.target,
-    timeline: { ...(await supervisor.timeline.range()), omitsRun: !endsRun && !presumedMissing },
+    timeline: {
+      ...(await supervisor.timeline.range()),
+      omitsRun: !endsRun && !request.presumedMissing,
+    },
     timeoutMs: deadline.remainingMs,
     quorumProblems,
-    request: { ...options, presumedMissing },
+    request,
     evidence: endsRun ? supervisor.host.evidence : undefined,
   };
   const report = await supervisor.auditor.run(job, {

@@ -1,3 +1,4 @@
+import type { TestFault } from "../../../audit/checks/results/risk.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { FaultInfo } from "../../control/api/types.ts";
 import { type FaultHistory, isSpent } from "./fault-history.ts";
@@ -20,6 +21,8 @@ export interface InjectedFault {
 
 interface Entry {
   readonly fault: InjectedFault;
+  /** When a test injected it, on the clock of the timeline. Null if a scenario was in progress. */
+  readonly testTimeMs: number | null;
   hits: number;
   isRemoved: boolean;
 }
@@ -28,9 +31,12 @@ interface Entry {
 export class FaultRegistry {
   readonly #entries = new Map<number, Entry>();
   readonly #history: Pick<FaultHistory, "onHit" | "onRemoved">;
+  readonly #testTimeMs: () => number | null;
 
-  constructor(history: Pick<FaultHistory, "onHit" | "onRemoved">) {
+  /** `testTimeMs` returns the time on the clock of the timeline, or null while a scenario is in progress. */
+  constructor(history: Pick<FaultHistory, "onHit" | "onRemoved">, testTimeMs: () => number | null) {
     this.#history = history;
+    this.#testTimeMs = testTimeMs;
   }
 
   /** The faults that have not been removed, and can still hit. */
@@ -41,11 +47,19 @@ export class FaultRegistry {
       .filter((fault) => !isSpent(fault));
   }
 
+  /** Resolves with the faults that tests have injected themselves, also the removed ones. */
+  ofTests(): Promise<TestFault[]> {
+    const own = [...this.#entries].flatMap(([id, { testTimeMs: timeMs }]) =>
+      timeMs === null ? [] : { id, timeMs },
+    );
+    return Promise.all(own.map(async ({ id, timeMs }) => ({ ...(await this.get(id)), timeMs })));
+  }
+
   /** Adds the fault that `create` returns for a new id, and resolves when it is in force. */
   async add(create: (id: number) => InjectedFault): Promise<FaultInfo> {
     const id = this.#entries.size + 1;
     const fault = create(id);
-    this.#entries.set(id, { fault, hits: 0, isRemoved: false });
+    this.#entries.set(id, { fault, testTimeMs: this.#testTimeMs(), hits: 0, isRemoved: false });
     for (const node of fault.nodes) fault.install(node, 0);
     return this.get(id);
   }

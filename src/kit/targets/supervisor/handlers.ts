@@ -1,5 +1,5 @@
 import { ADMIN_OPERATIONS } from "./admin-operations.ts";
-import { audit } from "./audit-operation.ts";
+import { AUDIT_OPERATIONS } from "./audit-operation.ts";
 import { FAULT_OPERATIONS } from "./fault-operations.ts";
 import { NODE_OPERATIONS } from "./node-operations.ts";
 import { QUERY_OPERATIONS } from "./query-operations.ts";
@@ -11,7 +11,7 @@ export const HANDLERS: Handlers = {
   ...FAULT_OPERATIONS,
   ...ADMIN_OPERATIONS,
   ...QUERY_OPERATIONS,
-  audit,
+  ...AUDIT_OPERATIONS,
   async close(supervisor) {
     await supervisor.host.close();
     return {};

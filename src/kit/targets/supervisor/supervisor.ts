@@ -75,7 +75,9 @@ export class Supervisor {
     nowMs: () => this.timeline.nowMs(),
     scenario: () => this.target.scenario,
   });
-  readonly faults = new FaultRegistry(this.history);
+  readonly faults = new FaultRegistry(this.history, () =>
+    this.target.isInUse ? null : this.timeline.nowMs(),
+  );
   readonly requestFaults: RequestFaults;
   readonly securityOperations: SecurityOperations;
   readonly #gate = new RequestGate(this.#nodes);

@@ -132,7 +132,7 @@ export function configOf(options: RunOptions): RunConfig {
   const description = descriptionOf(options, sampleJob());
   const { application, dependencies } = description;
   const target = targetOf(options);
-  const audit = { failOn: options.failOn, guarantee: options.guarantee };
+  const audit = { failOn: options.failOn, guarantee: options.guarantee, allow: options.allow };
   const situation = situationOf(description, audit);
   const scenarios = new Map([...BUILT_IN_SCENARIOS, ...Object.entries(options.scenarios ?? {})]);
   const schedule = scheduleOf(options, application);

@@ -22,7 +22,7 @@ import { faultPointOf, totalAfter } from "./report.ts";
 import { Search } from "./search.ts";
 import type { State } from "./state.ts";
 import { SurveyReader } from "./survey.ts";
-import { JOBS_WARNING } from "../../../audit/report/combine.ts";
+import { JOBS_WARNING, withoutRisks } from "../../../audit/report/combine.ts";
 import { Scheduler, type SchedulerDependencies } from "../jobs/scheduler.ts";
 import type { PlanStep } from "../../../faults/model/plan.ts";
 
@@ -295,8 +295,9 @@ export class Exploration {
     const path = this.#dependencies.directory.runPathOf(job);
     this.#state.runCount += 1;
     const result = await this.#scheduler.play(job, { ...context, path });
-    this.#state.total = totalAfter(this.#state, result.report);
-    return result;
+    const report = withoutRisks(result.report);
+    this.#state.total = totalAfter(this.#state, report);
+    return { ...result, report };
   }
 
   #save(): Promise<void> {

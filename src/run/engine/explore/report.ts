@@ -16,7 +16,7 @@ import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { Failure, State } from "./state.ts";
-import { combine, withVerdict } from "../../../audit/report/combine.ts";
+import { combine, withRisks } from "../../../audit/report/combine.ts";
 import type { RunReport } from "../../../audit/report/model/reporter.ts";
 import { withRunWarnings } from "../../../audit/report/findings/warnings.ts";
 
@@ -34,10 +34,14 @@ export function reportOf(
     state.doubts.length > 0 || end === "failed-without-faults"
       ? state.doubts
       : doubtsOf(points, state);
-  return withVerdict({
+  return withRisks({
     ...withRunWarnings(total, warnings),
     findings: [...failures.flatMap(({ findings }) => findings), ...total.findings],
     doubts,
+    // Faults that the user has named need not reach every server.
+    risks: total.risks?.filter(
+      ({ code }) => settings.names === null || code !== "server-without-fault",
+    ),
     run: {
       ...total.run,
       seed: settings.seed,

@@ -10,6 +10,7 @@ import { kindOf } from "../../../audit/checks/processes/messages.ts";
 import { DependencyUse } from "../../../audit/checks/applications/dependency-use.ts";
 import { fedIdsIn } from "../../../audit/checks/evidence/fed-ids.ts";
 import { TIMES } from "../../../audit/checks/common/times.ts";
+import { withoutRisks } from "../../../audit/report/combine.ts";
 import { RunViews } from "../../../audit/checks/trial/views.ts";
 import { checkPlatform } from "../../../kit/control/client/start-cluster.ts";
 import type { DependencyProtocol } from "../../../faults/model/dependency.ts";
@@ -115,7 +116,7 @@ export async function observe(options: RunOptions): Promise<Observation> {
   const errors = report.findings.filter(({ severity }) => severity === "error");
   const problems = [
     ...errors.map(({ message }) => `Without any fault: ${message}`),
-    ...report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
+    ...withoutRisks(report).doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
   ];
   return {
     ...observer.result(config.delivery),

@@ -4,7 +4,7 @@ import { messageOf } from "../../../client/errors.ts";
 import { RunViews } from "../../../audit/checks/trial/views.ts";
 import { doubtDependencies } from "../../../audit/checks/applications/dependency-use.ts";
 import { isAboutWholeRun } from "../../../audit/checks/findings/doubt.ts";
-import { combine, JOBS_WARNING, withVerdict } from "../../../audit/report/combine.ts";
+import { combine, JOBS_WARNING, withoutRisks, withRisks } from "../../../audit/report/combine.ts";
 import { describeDoubt } from "../../../audit/report/findings/doubts.ts";
 import type { Part, RunDetails, RunReport, Shard } from "../../../audit/report/model/reporter.ts";
 import { formatList } from "../../../audit/report/text/grammar.ts";
@@ -97,7 +97,7 @@ export function reportOfParts(
     open.push(describeDoubt({ code: "no-fault-hit" }));
   const scenarios = runs.flatMap((each) => each.scenarios);
   const ends = reports.flatMap(({ earlyEnd }) => earlyEnd ?? []);
-  return withVerdict({
+  return withRisks({
     ...sum,
     doubts: open,
     steps: reports.flatMap(({ steps = [] }) => steps),
@@ -121,7 +121,10 @@ export function partOf(number: number, scenarios: readonly string[], report: Run
 }
 
 function asPart(report: AuditReport): AuditReport {
-  return withVerdict({ ...report, doubts: report.doubts.filter((each) => !isAboutWholeRun(each)) });
+  return withoutRisks({
+    ...report,
+    doubts: report.doubts.filter((each) => !isAboutWholeRun(each)),
+  });
 }
 
 function doubtBrokenJob(

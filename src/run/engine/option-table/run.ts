@@ -455,6 +455,12 @@ export const REPORT_OPTIONS = {
     help: `Treat these kinds of finding as errors: ${FINDING_KINDS.join(", ")}`,
     save: save.asIs,
   },
+  allow: {
+    type: values.allowEntries,
+    flag: "--allow <risks>",
+    help: "Accept these untested risks, each as CODE or CODE:SUBJECT, such as acks-below-all:metrics",
+    save: save.asIs,
+  },
   known: {
     type: values.knownEntries,
     help: "Known findings that do not fail the run. The summary prints the entry for each error.",

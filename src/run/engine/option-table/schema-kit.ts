@@ -1,7 +1,7 @@
 // Builds the schemas of options. This file loads zod, so the tables import only its type.
 import * as z from "zod";
 import { input, oneOf } from "../../../base/schema-builders.ts";
-import { clusterSpec } from "../../../kit/control/api/schemas.ts";
+import { allowEntry, clusterSpec } from "../../../kit/control/api/schemas.ts";
 
 /** The zod builders from which the schema of an option is built. */
 export const SCHEMA_KIT = {
@@ -22,6 +22,7 @@ export const SCHEMA_KIT = {
   },
   input,
   oneOf,
+  allowEntry,
   cluster: clusterSpec.shape,
 };
 

@@ -10,6 +10,7 @@ import type { DependencyOptions } from "../../application/addresses/dependency-o
 import type { SetupStep } from "../../application/options.ts";
 import type { TopicOptions } from "../../../kit/control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
+import { problemOfEntry } from "../../../audit/checks/results/risk.ts";
 import { KNOWN_PRINCIPLES } from "../../../audit/checks/verdict/principle.ts";
 import { FAULT_CLASSES, type KnownEntry } from "../../../timeline/known-entry.ts";
 
@@ -94,6 +95,18 @@ export function namesOf<const Name extends string>(
     collects: "comma-separated",
   };
 }
+
+/** The entries of the option `allow`. */
+export const allowEntries: ValueType<readonly string[]> = {
+  schema: ({ z, allowEntry }) => z.array(allowEntry),
+  file: (kit) => listOf(kit, kit.allowEntry),
+  parse(argument, earlier = []) {
+    const entries = names.parse(argument);
+    const problem = entries.map(problemOfEntry).find(Boolean);
+    return problem === undefined ? [...earlier, ...entries] : fail(problem);
+  },
+  collects: "comma-separated",
+};
 
 /** One name from a fixed set. */
 export function choiceOf<const Name extends string>(

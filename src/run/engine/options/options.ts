@@ -51,6 +51,11 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly bail?: boolean | undefined;
   /** The kinds of finding that are errors although they are warnings by default. */
   readonly failOn?: readonly FindingKind[] | undefined;
+  /**
+   * The risks that you accept, which would otherwise make the run inconclusive. An entry is a risk's code, or a code and its
+   * topic or address, such as `acks-below-all:metrics` or `server-without-fault:localhost:9091`. No entry excuses a finding.
+   */
+  readonly allow?: readonly string[] | undefined;
   /** The known findings, which are reported but do not fail the run. Each error has its entries as `signatures`. */
   readonly known?: readonly KnownEntry[] | undefined;
   /** Whether to play only the steps that have failed in the run that `report` holds, three times each, instead of `faults` or `plan`. */

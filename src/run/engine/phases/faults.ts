@@ -84,7 +84,11 @@ export class FaultPhase {
     this.names = [...named, ...fromSets];
     this.#log = new StepLog(timeline);
     const isLastFailed = schedule.kind === "plan" && schedule.failedPlan !== undefined;
-    timeline.append({ kind: "faults-chosen", named, fromSets, skipped: skip, isLastFailed });
+    const coversServers =
+      schedule.kind === "rounds" &&
+      ["default", "quick"].some((set) => schedule.names.includes(set));
+    const chosen = { named, fromSets, skipped: skip, isLastFailed, coversServers };
+    timeline.append({ kind: "faults-chosen", ...chosen });
     this.recordPlan();
   }
 

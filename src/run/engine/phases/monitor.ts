@@ -8,6 +8,8 @@ import { describeTopic } from "../../../client/live-topic.ts";
 import { type RequestLogEntry, RequestLogTail } from "../../../intercept/supervised/request-log.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
+import { dependencyOf } from "../../application/addresses/server-names.ts";
+import type { Environment } from "../../application/processes/spec.ts";
 import type { Setup } from "../../application/processes/setup.ts";
 import {
   type ObservedTraffic,
@@ -38,6 +40,8 @@ export interface MonitorDependencies {
   readonly application: Pick<Application, "instanceAt" | "names" | "servers">;
   /** Returns the ports at which the run serves the application now: those of the brokers, the relays and the control API. */
   readonly ownPorts: () => readonly number[];
+  /** The variables in which the application may find the address of a server. */
+  readonly variables: Environment;
   readonly tracker: Pick<DeliveryTracker, "poll" | "check">;
   readonly setup?: Pick<Setup, "wasRunningAt">;
   /** A client whose requests get no faults. The monitor closes it. */
@@ -203,7 +207,7 @@ export class Monitor implements LiveState {
   }
 
   async #readServers(): Promise<void> {
-    const { application, ownPorts } = this.#dependencies;
+    const { application, ownPorts, variables } = this.#dependencies;
     const servers = await application.servers();
     // A scenario may give a broker another port, and a connection to the old one may linger.
     for (const port of ownPorts()) this.#ownPorts.add(port);
@@ -211,7 +215,11 @@ export class Monitor implements LiveState {
       const address = addressText(server);
       if (this.#servers.has(address) || this.#servers.size >= MAX_SERVER_COUNT) continue;
       this.#servers.add(address);
-      this.append({ kind: "other-server", address });
+      this.append({
+        kind: "other-server",
+        address,
+        dependency: await dependencyOf(server, variables),
+      });
     }
   }
 }

@@ -14,7 +14,7 @@ export async function auditSavedRun(directory: string, given: AuditOptions): Pro
   const { source, request } = openSavedEvidence(directory);
   const failOn = [...(request?.failOn ?? []), ...(given.failOn ?? [])];
   const guarantee = [...(request?.guarantee ?? []), ...(given.guarantee ?? [])];
-  return await auditCluster(source, { failOn, guarantee });
+  return await auditCluster(source, { failOn, guarantee, allow: request?.allow });
 }
 
 /**

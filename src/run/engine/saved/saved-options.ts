@@ -24,6 +24,7 @@ const WITHOUT_FREE_TEXT = new Set([
   "wireFormat",
   "guarantee",
   "failOn",
+  "allow",
 ]);
 
 /** Reads the options in a run.json. Throws INVALID_ARGUMENT if it is corrupt or of another version. */

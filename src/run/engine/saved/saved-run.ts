@@ -70,6 +70,8 @@ function lacksSteps(
     missed.some((name) => !played.includes(name)) ||
     (played.length === 0 && untested.length > 0) ||
     dependencies?.missed?.some(({ needsFault }) => needsFault) === true ||
-    doubts.some(({ code }) => code === "partial-plan" || code === "unsupported-faults")
+    doubts.some(({ code = "" }) =>
+      ["partial-plan", "unsupported-faults", "server-without-fault"].includes(code),
+    )
   );
 }

@@ -8,13 +8,15 @@ import type { Redact, Redactor } from "./secrets.ts";
 export function redactReport(report: AuditReport, redact: Redact): AuditReport {
   const quotesOf = ({ quotes }: Pick<Doubt, "quotes">) =>
     quotes && { quotes: quotes.map((each) => ({ ...each, text: redact(each.text) })) };
+  const redactDoubt = (doubt: Doubt): Doubt => ({
+    ...doubt,
+    ...quotesOf(doubt),
+    reason: redact(doubt.reason),
+  });
   return {
     ...report,
-    doubts: report.doubts.map((each) => ({
-      ...each,
-      ...quotesOf(each),
-      reason: redact(each.reason),
-    })),
+    doubts: report.doubts.map(redactDoubt),
+    risks: report.risks?.map(redactDoubt),
     warnings: report.warnings.map((each) => ({ ...each, message: redact(each.message) })),
     findings: report.findings.map(({ message, cause, trace, ...finding }) => ({
       ...finding,

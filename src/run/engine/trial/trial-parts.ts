@@ -3,6 +3,8 @@ import { parseAddress } from "../../../base/address.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import { requestLogPathOf } from "../../../intercept/supervised/request-log.ts";
 import { describeDependency } from "../../application/dependencies/spec.ts";
+import { variablesOf } from "../../application/addresses/server-names.ts";
+import { processesOf } from "../../application/processes/spec.ts";
 import type { SetupRun } from "../../application/processes/setup.ts";
 import { EarlyCommits } from "../../../audit/checks/trial/early-commits.ts";
 import type { RunBeginEvent } from "../../../timeline/run-events.ts";
@@ -14,6 +16,7 @@ import { FaultPhase } from "../phases/faults.ts";
 import { Monitor } from "../phases/monitor.ts";
 import { Phases } from "../phases/phases.ts";
 import { Recovery } from "../phases/recovery.ts";
+import { announceRisks } from "./early-risks.ts";
 import { soleBootstrapNodeOf } from "../config/ports.ts";
 import { ADDED_PARTITION_STEP } from "./start-at-end.ts";
 import type { Strategy } from "../strategies/strategy.ts";
@@ -90,6 +93,7 @@ export function partsOf(
     config,
   );
   if (faults.names.includes(ADDED_PARTITION_STEP)) warnOfStartAtEnd(cluster, outputs);
+  announceRisks(cluster, outputs);
   const forecast = forecastOf(cluster, outputs, { faults, likely });
   return { ...outputs, ...parts, monitor: state, faults, recovery, phases, forecast };
 }
@@ -114,7 +118,7 @@ function earlyCommitsOf(
 }
 
 function monitorOf(cluster: TrialCluster, parts: TrialOutputs & ApplicationParts): Monitor {
-  const { owned } = cluster;
+  const { owned, config } = cluster;
   const { timeline, application, dependencies, schemaRegistry, tracker, setup } = parts;
   return new Monitor({
     timeline,
@@ -128,6 +132,10 @@ function monitorOf(cluster: TrialCluster, parts: TrialOutputs & ApplicationParts
       ...dependencies.relayPorts,
       ...schemaRegistry.relayPorts,
     ],
+    variables: variablesOf(process.env, [
+      config.given.env,
+      ...processesOf(config.given).map(([, { env }]) => env),
+    ]),
     application,
     tracker,
     setup,

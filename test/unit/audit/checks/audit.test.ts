@@ -99,7 +99,7 @@ describe("the report", () => {
     script.join();
     script.fetch(0, 1);
     script.fetch(1, 1);
-    const { ok, warnings } = await script.audit();
+    const { ok, warnings } = await script.audit({ allow: ["acks-below-all"] });
     expect(ok).toBe(true);
     expect(warnings.map(({ code, clientIds }) => `${code} ${clientIds?.join()}`)).toEqual([
       "acks-below-all app",

@@ -26,6 +26,8 @@ test("the pages call every operation of the control API that they have no equiva
     "readTopic",
     "readIds",
     "readGroups",
+    "recordTraffic",
+    "auditTraffic",
     "diagnoseWrites",
     "waitForIsr",
     "waitForLeaderChange",

@@ -171,7 +171,8 @@ export class SinkWatcher {
     // The end of the run has cut this read short.
     if (this.#stopped.signal.aborted) error = null;
     const arrivalCount = (this.#arrivalCount = Math.max(this.#arrivalCount, scan.arrivalCount));
-    timeline.append({ kind: "sink-read", sink: name, arrived, withdrawn, arrivalCount, error });
+    const read = { arrived, withdrawn, arrivalCount, isRescan: hasRestarted, error };
+    timeline.append({ kind: "sink-read", sink: name, ...read });
   }
 
   /** Returns the number of texts that it has searched. */

@@ -49,7 +49,7 @@ describe("the last lines of a feed", () => {
   });
 });
 
-test("a pass counts the last records that are committed and have no output", async () => {
+test("a pass after a kill counts the last records that are committed and have no output", async () => {
   const run = started();
   holdLastBatch(run);
   const script = new Script();
@@ -57,6 +57,7 @@ test("a pass counts the last records that are committed and have no output", asy
   script.join();
   script.fetch(0, 2);
   script.commit(2);
+  script.fault("application-crash");
   const report = await run.stopAndAudit({}, script);
   expect(report.totals.absent).toMatchObject({ unchecked: 1, pending: 1 });
   expect(report.warnings).toMatchObject([{ code: "committed-without-output", count: 1 }]);

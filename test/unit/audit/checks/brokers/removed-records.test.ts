@@ -195,7 +195,7 @@ describe("a deleted topic", () => {
     script.wait(1_000);
     script.createTopic();
     script.send(["later"]);
-    return script.audit();
+    return script.audit({ allow: ["acks-below-all"] });
   }
   const writeThen =
     (kind: FaultKind, options: SendOptions = {}): Steps =>

@@ -15,10 +15,10 @@ describe("the warning that kafkajs may have skipped a partition", () => {
     return (await script.audit()).warnings.map((warning) => warning.code);
   }
 
-  test("comes first in a pass after a leader change", async () => {
+  test("comes first after a leader change, in a pass that allows the risk", async () => {
     const script = writeTo([0, 1]);
     script.elect(2);
-    const { verdict, warnings } = await script.audit();
+    const { verdict, warnings } = await script.audit({ allow: [code] });
     expect(verdict).toBe("passed");
     expect(warnings[0]).toMatchObject({ code, topics: ["orders"], clientIds: [clientId] });
   });

@@ -1,5 +1,5 @@
 import type { CompressionType } from "../../../../../src/base/offload.ts";
-import type { AuditOptions } from "../../../../../src/audit/checks/results/types.ts";
+import type { AuditOptions, AuditRequest } from "../../../../../src/audit/checks/results/types.ts";
 import type { RunEvent } from "../../../../../src/timeline/run-events.ts";
 import { auditCluster } from "../../../../../src/audit/report/audit.ts";
 import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
@@ -89,6 +89,8 @@ export class Script {
   sample: (history: Pick<AuditSource, "topics" | "partitionStates">) => Partial<AuditSource> =
     () => ({});
   incomplete: string[] = [];
+  brokerCount = 3;
+  readonly traffics: AuditSource["traffics"][number][] = [];
   /** How the config of `__consumer_offsets` differs from the durable one. */
   offsetsConfig: Partial<TopicDurability> = {};
   readonly events: LedgerEvent[] = [];
@@ -357,6 +359,8 @@ export class Script {
         partitionStates: this.#offsetsStates,
       },
       faults: this.#faults,
+      brokerCount: this.brokerCount,
+      traffics: this.traffics,
       finalLogs: this.#partitions.map((partition) => this.#finalLog(partition)),
       incomplete: this.incomplete,
       target: { kind: this.target, name: this.target === "holdfast" ? "Holdfast" : "Kafka" },
@@ -370,7 +374,7 @@ export class Script {
   async audit({
     runEvents = [],
     ...options
-  }: AuditOptions & { runEvents?: readonly RunEvent[] } = {}): Promise<AuditReport> {
+  }: AuditRequest & { runEvents?: readonly RunEvent[] } = {}): Promise<AuditReport> {
     // A killed process ends at once, and one that shuts down takes the whole time of its fault.
     const exits = this.#faults.flatMap(({ kind, startMs, endMs }): RunEvent[] =>
       kind === "application-crash" || kind === "application-restart"

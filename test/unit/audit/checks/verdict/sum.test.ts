@@ -241,7 +241,7 @@ test.for([
   [0, 3, "failed: 4 accepted = 3 arrived + 1 missing"],
   [0, null, "failed: 4 accepted = 3 arrived + 1 missing"],
   [1, 1, "passed: 4 accepted = 3 arrived + 1 pending"],
-  [1, 2, "passed: 4 accepted = 3 arrived + 1 unchecked"],
+  [1, 2, "inconclusive: 4 accepted = 3 arrived + 1 unchecked"],
   [1, null, "passed: 4 accepted = 3 arrived + 1 unchecked"],
 ] as const)(
   "a request after the last wait that one in partition %s has overtaken, with the committed offset %s",

@@ -366,10 +366,80 @@ describe("a sink that cannot be compared", () => {
   });
 });
 
-describe("the matcher", () => {
-  const auditWith = (findings: AuditReport["findings"]) => ({
-    audit: () => Promise.resolve(auditReport({ findings })),
+/** Returns the audits of a cluster that has these topics. Each resolves with the report, or rejects with the error. */
+function auditsOf(result: AuditReport | Error = auditReport(), topics = ["orders"]) {
+  return {
+    audits: {
+      record: vi.fn(() => Promise.resolve()),
+      run: () => (result instanceof Error ? Promise.reject(result) : Promise.resolve(result)),
+      listTopics: () => Promise.resolve(topics),
+    },
+  };
+}
+
+describe("the ids that were committed before their output", () => {
+  /** Returns the number that the audits get, if the last three rows come `lagMs` after the group has committed them. */
+  async function countAfter(
+    lagMs: number,
+    overrides: Partial<TrafficCluster> = {},
+    topics?: string[],
+  ) {
+    const { audits } = auditsOf(undefined, topics);
+    const { traffic, state, ids } = await sendAndConsume({}, { audits, ...overrides });
+    state.rows = ids.slice(0, -3);
+    setTimeout(() => (state.rows = ids), lagMs);
+    expect(await settled(traffic.stop())).toMatchObject(CLEAN);
+    expect(audits.record).toHaveBeenCalledOnce();
+    return (audits.record.mock.lastCall as unknown as [{ earlyCommitCount: number }])[0]
+      .earlyCommitCount;
+  }
+  const groupsAt = (...offsets: number[]) => ({
+    readGroups: () =>
+      Promise.resolve(
+        offsets.map((offset, index) => ({
+          group: `group-${index}`,
+          hasMembers: true,
+          offsets: [{ partition: 0, offset }],
+        })),
+      ),
   });
+
+  test("are counted if the sink lacks them for long", async () => {
+    expect(await countAfter(2_000)).toBe(3);
+  });
+
+  test("are not counted if the sink lags only briefly", async () => {
+    expect(await countAfter(400, groupsAt(10))).toBe(0);
+  });
+
+  test("are counted from before the stop, so that a flush right after it hides nothing", async () => {
+    const { audits } = auditsOf();
+    const { traffic, state, ids } = await sendAndConsume({}, { audits });
+    state.rows = ids.slice(0, -3);
+    await vi.advanceTimersByTimeAsync(1_900);
+    setTimeout(() => (state.rows = ids), 50);
+    await settled(traffic.stop());
+    expect(audits.record).toHaveBeenCalledWith({ topic: "orders", earlyCommitCount: 3 });
+  });
+
+  test("are only those that every group has committed", async () => {
+    // The slower group catches up only after the sink has.
+    const readGroups = () => groupsAt(10, performance.now() > 3_000 ? 10 : 8).readGroups();
+    expect(await countAfter(2_000, { readGroups })).toBe(1);
+  });
+
+  test("are not counted after a kill of the consumer", async () => {
+    let crashCount = 5;
+    expect(await countAfter(2_000, { countCrashes: () => crashCount++ })).toBe(0);
+  });
+
+  test("are not counted if another topic has the ids and a group", async () => {
+    expect(await countAfter(2_000, {}, ["orders", "enriched"])).toBe(0);
+  });
+});
+
+describe("the matcher", () => {
+  const auditWith = (findings: AuditReport["findings"]) => auditsOf(auditReport({ findings }));
   const messageOf = (assertion: Promise<void> | undefined) =>
     settled(
       assertion!.then(
@@ -377,7 +447,7 @@ describe("the matcher", () => {
         (error: unknown) => (error as Error).message.replace(/\s+/g, " "),
       ),
     );
-  const lost = { ...LOST, topic: "orders", count: 5, endMs: Infinity };
+  const lost = { ...LOST, topic: "orders", count: 5 };
 
   test("gives the count, three ids, and the audit's cause and fix", async () => {
     const { traffic, state, ids } = await sendAndConsume({ sink: undefined }, auditWith([lost]));
@@ -393,7 +463,7 @@ describe("the matcher", () => {
   test.for([
     ["has no loss", auditWith([]), "1 was never stored in topic orders:"],
     ["has that of another topic", auditWith([{ ...lost, topic: "other" }]), "never stored"],
-    ["has that of an earlier test", auditWith([{ ...lost, endMs: 0 }]), "never stored"],
+    ["fails", auditsOf(new Error("The ledger is off.")), "1 was not in topic orders:"],
     ["does not exist", {}, "1 was not in topic orders:"],
   ] as const)("names no cause if the audit %s", async ([, overrides, fate]) => {
     const { traffic, state } = await sendAndConsume({ sink: undefined }, overrides);
@@ -404,7 +474,7 @@ describe("the matcher", () => {
   });
 
   test("tells the consumer's losses and duplicates from the producer's", async () => {
-    const duplicated = { ...DUPLICATED, topic: "orders", endMs: Infinity };
+    const duplicated = { ...DUPLICATED, topic: "orders" };
     const { traffic, state, ids } = await sendAndConsume({}, auditWith([duplicated]));
     state.topic.push(ids[1]!);
     state.committed = 11;
@@ -416,6 +486,27 @@ describe("the matcher", () => {
     expect(message).toContain(
       `written to the sink more than once, although topic orders has no equal copy: ${ids[2]}`,
     );
+  });
+
+  test("fails if every id has arrived, but the audit has found a loss", async () => {
+    const { traffic } = await sendAndConsume({}, auditWith([lost]));
+    expect(await messageOf(expect(traffic).toHaveNoDataLoss())).toMatch(
+      /^All 10 acknowledged ids have arrived, but the audit has not passed. FAILED: 5 acknowledged records lost/,
+    );
+    expect(await messageOf(expect(traffic).not.toHaveNoDataLoss())).toBe("passed");
+  });
+
+  test("fails for an inconclusive audit, also when negated", async () => {
+    const doubts = [{ reason: "The ledger is unreadable.", remedy: "Audit again." }];
+    const { traffic } = await sendAndConsume({}, auditsOf(auditReport({ doubts })));
+    expect(await messageOf(expect(traffic).toHaveNoDataLoss())).toContain("is unreadable");
+    expect(await messageOf(expect(traffic).not.toHaveNoDataLoss())).toContain("Expected a loss");
+  });
+
+  test("rejects if the audit cannot be made, while stop() only counts", async () => {
+    const { traffic } = await sendAndConsume({}, auditsOf(new Error("The ledger is off.")));
+    expect(await messageOf(expect(traffic).toHaveNoDataLoss())).toBe("The ledger is off.");
+    expect(await settled(traffic.stop())).toMatchObject(CLEAN);
   });
 
   test("gives a hint for a duplicate that the audit cannot explain", async () => {
@@ -430,10 +521,7 @@ describe("the matcher", () => {
     const report = auditReport({
       assumptions: [{ code: "fsync", topics: ["refunds"], message: "" }],
     });
-    const { traffic, state, ids } = await sendAndConsume(
-      {},
-      { audit: () => Promise.resolve(report) },
-    );
+    const { traffic, state, ids } = await sendAndConsume({}, auditsOf(report));
     state.rows.push(ids[0]);
     expect(await messageOf(expect(traffic).toHaveNoDataLoss())).toBe("passed");
     expect(write.mock.calls.join()).toMatch(

@@ -28,6 +28,7 @@ export function start(
   const cluster: TrafficCluster = {
     closed: closed.signal,
     faults: [],
+    countCrashes: () => 0,
     readIds: (_topic, { offset }) => Promise.resolve(pageOf(stored, offset)),
     readGroups: () => Promise.resolve([]),
     partitionsOf: () => Promise.resolve([{ leader: 1, logEndOffset: stored.length }]),

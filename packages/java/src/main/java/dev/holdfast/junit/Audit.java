@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The result of an audit.
@@ -13,22 +14,21 @@ import java.util.regex.Pattern;
  */
 public record Audit(Verdict verdict, String summary) {
   private static final Pattern ASSUMED = Pattern.compile("Assumed for .*?: try ");
-  private static final Pattern WEAK_ACKS = Pattern.compile("With acks=[^.]* lost here");
+  private static final Pattern ALLOWED =
+      Pattern.compile("Allowed, and not tested: .*?\\.(?!\\S)");
   private static final Set<String> PRINTED = ConcurrentHashMap.newKeySet();
 
   /**
    * Asserts that the verdict is {@link Verdict#PASSED}. A pass prints which defaults of Holdfast it
-   * has assumed, and warns of acks=0 or 1. Each line is printed once.
+   * has assumed, and which risks were allowed. Each line is printed once.
    *
    * @throws AssertionError with the summary, if the audit has failed or is inconclusive
    */
   public void assertPassed() {
     if (verdict != Verdict.PASSED) throw new AssertionError(summary);
-    List<String> lines = find(ASSUMED, "withProfile(Profile.KAFKA).");
-    if (lines.isEmpty()) lines = find(WEAK_ACKS, ".");
-    for (String line : lines) {
-      if (PRINTED.add(line)) System.err.println("holdfast: " + line);
-    }
+    Stream.concat(find(ALLOWED, "").stream(), find(ASSUMED, "withProfile(Profile.KAFKA).").stream())
+        .filter(PRINTED::add)
+        .forEach(line -> System.err.println("holdfast: " + line));
   }
 
   private List<String> find(Pattern sentence, String ending) {

@@ -51,6 +51,16 @@ public final class AuditOptions {
   }
 
   /**
+   * Accepts untested risks, which would otherwise make the audit inconclusive.
+   *
+   * @param risks each a code, or a code and a topic, such as {@code acks-below-all:metrics}
+   * @return a changed copy
+   */
+  public AuditOptions allowing(String... risks) {
+    return with("--allow", String.join(",", risks));
+  }
+
+  /**
    * Expects writes to fail, as with {@code NOT_ENOUGH_REPLICAS}. The producers must have finished.
    *
    * @param count the number of records whose write the test has seen fail; the audit fails if it

@@ -112,10 +112,20 @@ class HoldfastClusterTest {
   }
 
   @Test
-  void aPassWithoutAssumptionsWarnsOfWeakAcks() {
-    String warning = "With acks=1, Kafka can lose records, whether or not any were lost here.";
-    Audit audit = new Audit(Verdict.PASSED, warning + "\nPASSED");
-    assertEquals("holdfast: " + warning, stderrOf(audit::assertPassed));
+  void weakAcksPassOnlyIfTheyAreAllowed() throws Exception {
+    CLUSTER.createTopic("app.metrics", 1, List.of(1, 2, 3), Map.of());
+    Map<String, Object> config =
+        Map.of("bootstrap.servers", CLUSTER.getBootstrapServers(), "acks", "1");
+    var serializer = new StringSerializer();
+    try (var producer = new KafkaProducer<>(config, serializer, serializer)) {
+      producer.send(new ProducerRecord<>("app.metrics", "one")).get();
+    }
+    AuditOptions options = AuditOptions.defaults().withTopics("app.metrics");
+    assertEquals(Verdict.INCONCLUSIVE, CLUSTER.audit(options).verdict());
+    Audit audit = CLUSTER.audit(options.allowing("acks-below-all"));
+    assertEquals(
+        "holdfast: Allowed, and not tested: acks-below-all:app.metrics.",
+        stderrOf(audit::assertPassed).lines().findFirst().orElseThrow());
   }
 
   @Test

@@ -1,0 +1,48 @@
+// Finds the names under which a server that the application calls can become a dependency.
+import { lookup } from "node:dns/promises";
+import { type Address, addressText } from "../../../base/address.ts";
+import { parseLocation, schemeAt } from "./location.ts";
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** The variables that lead to tools, and not to a server of the application. */
+const TOOL_VARIABLE = /proxy|registry|mirror|^(pip|uv|npm|docker)_/i;
+
+/** Returns the variables in which an application may find a server: those that it inherits, and those of its own. */
+export function variablesOf(
+  inherited: Variables,
+  own: readonly (Variables | undefined)[],
+): Variables {
+  const others = Object.entries(inherited).filter(([name]) => !TOOL_VARIABLE.test(name));
+  return Object.fromEntries([...others, ...own.flatMap((env) => Object.entries(env ?? {}))]);
+}
+
+/** Resolves with the value of `--dependency` for a server: a variable with its address, or else `NAME=ADDRESS`. */
+export async function dependencyOf(server: Address, env: Variables): Promise<string> {
+  const [name] = await variablesNaming(server, env);
+  return name ?? `${nameOf(server)}=${addressText(server)}`;
+}
+
+/** Returns the name of a server as a dependency, such as "postgres" or "server9200". */
+export function nameOf({ port }: Address): string {
+  return schemeAt(port) ?? `server${port}`;
+}
+
+/** Resolves with the names of the variables whose URL or `HOST:PORT` leads to a server. */
+export async function variablesNaming(server: Address, env: Variables): Promise<string[]> {
+  const names = Object.entries(env).map(async ([name, value = ""]) => {
+    const named = addressIn(value, env);
+    if (named?.port !== server.port) return [];
+    const found = await lookup(named.host, { all: true }).catch(() => []);
+    return found.some((each) => each.address === server.host) ? [name] : [];
+  });
+  return (await Promise.all(names)).flat();
+}
+
+export function addressIn(text: string, env: Variables): Address | null {
+  try {
+    return parseLocation(text, env).address;
+  } catch {
+    return null;
+  }
+}

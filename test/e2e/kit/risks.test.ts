@@ -1,0 +1,188 @@
+import kafkajs from "kafkajs";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { type Cluster, startCluster } from "../../../src/index.ts";
+import { toHaveNoDataLoss } from "../../../src/runners/matchers.ts";
+import { holdfast, unwrapped } from "../../support/cli.ts";
+import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { FAST_FAILOVER, withAdmin } from "./kafkajs.ts";
+
+expect.extend({ toHaveNoDataLoss });
+
+// The tests share a cluster, so each also shows that the risks and losses of the others do not count.
+let cluster: Cluster;
+beforeAll(async () => {
+  cluster = await startCluster({ profile: "durable", config: FAST_FAILOVER });
+});
+afterAll(() => cluster.close());
+
+/** Returns a function that writes a value to a topic. */
+async function writerOf(topic: string, acks = -1) {
+  const producer = kafkaClient(...cluster.brokers).producer({ allowAutoTopicCreation: false });
+  onTestFinished(() => producer.disconnect());
+  await producer.connect();
+  return (value: string) => producer.send({ topic, acks, messages: [{ value }] });
+}
+
+async function consume(topic: string, handle: (value: string) => unknown): Promise<void> {
+  const consumer = kafkaClient(...cluster.brokers).consumer({
+    groupId: topic,
+    maxWaitTimeInMs: 50,
+  });
+  onTestFinished(() => consumer.disconnect());
+  await consumer.subscribe({ topic, fromBeginning: true });
+  await consumer.run({
+    eachMessage: async ({ message }) => {
+      await handle(String(message.value));
+    },
+  });
+}
+
+async function doubtsAbout(...topics: string[]) {
+  return (await cluster.audit({ topics })).doubts.map(({ code }) => code);
+}
+
+test("a service that writes its output with acks=1 passes only with allow", async () => {
+  for (const topic of ["orders", "shipments"]) await cluster.createTopic(topic);
+  await consume("orders", await writerOf("shipments", 1));
+  const traffic = cluster.keepSending("orders", await writerOf("orders"), { sink: "shipments" });
+  await traffic.waitForAcks(5);
+
+  await expect(expect(traffic).toHaveNoDataLoss()).rejects.toThrow(
+    "writes to shipments with acks=1",
+  );
+  await expect(traffic).toHaveNoDataLoss({ allow: ["acks-below-all:shipments"] });
+  const audit = (flags: string) =>
+    holdfast(`audit --url ${cluster.controlUrl} --topic shipments${flags}`);
+  expect((await audit("")).code).toBe(4);
+  const { code, stdout } = await audit(" --allow acks-below-all");
+  expect([code, unwrapped(stdout)]).toEqual([
+    0,
+    expect.stringContaining("Allowed, and not tested: acks-below-all:shipments."),
+  ]);
+  await expect(cluster.audit({ allow: ["acks"] })).rejects.toThrow('unknown risk "acks"');
+});
+
+test("a traffic fails for a loss that a second copy has hidden, and the next one on its topic passes", async () => {
+  await cluster.createTopic("refunds", { replicas: [1, 2, 3] });
+  const unsafe = await writerOf("refunds", 1);
+  const first = cluster.keepSending("refunds", unsafe);
+  await first.waitForAcks(5);
+  await cluster.scenario("unreplicated-tail", { topic: "refunds" });
+  await first.waitForAcks(5);
+  const safe = await writerOf("refunds");
+  const { lost } = await first.stop();
+  for (const id of lost) await safe(id);
+
+  expect(lost).not.toHaveLength(0);
+  await expect(expect(first).toHaveNoDataLoss({ allow: ["acks-below-all"] })).rejects.toThrow(
+    /have arrived, but the audit has not passed.\s+FAILED: .* lost/,
+  );
+  const second = cluster.keepSending("refunds", safe);
+  await second.waitForAcks(5);
+  await expect(second).toHaveNoDataLoss();
+});
+
+test("a fault that never hits is a doubt of the audit, and stop() rejects for it", async () => {
+  await cluster.createTopic("payments");
+  const traffic = cluster.keepSending("payments", await writerOf("payments"));
+  const fault = await cluster.injectRequestFault({
+    api: "Fetch",
+    topic: "payments",
+    action: "drop-response",
+  });
+  await traffic.waitForAcks(5);
+  await fault.remove();
+
+  await expect(traffic.stop()).rejects.toThrow("No injected fault has hit");
+  await expect(expect(traffic).toHaveNoDataLoss()).rejects.toThrow("No injected fault has hit");
+  await expect(traffic).toHaveNoDataLoss({ allow: ["faults-without-hit"] });
+  expect(await doubtsAbout("payments")).toEqual(["faults-without-hit"]);
+});
+
+describe("a topic", () => {
+  const MIN_ISR_1 = [{ name: "min.insync.replicas", value: "1" }];
+  const create = (topic: kafkajs.ITopicConfig) =>
+    withAdmin(cluster.node(1), (admin) => admin.createTopics({ topics: [topic] }));
+  const change = async (name: string, use: (admin: kafkajs.Admin) => Promise<unknown>) => {
+    await cluster.createTopic(name, { replicas: [1, 2, 3] });
+    await withAdmin(cluster.node(1), use);
+  };
+
+  test.for<[string, string[], (topic: string) => Promise<unknown>]>([
+    ["created-single", ["single-replica"], (topic) => create({ topic, replicationFactor: 1 })],
+    [
+      "assigned-single",
+      ["single-replica"],
+      (topic) => create({ topic, replicaAssignment: [{ partition: 0, replicas: [2] }] }),
+    ],
+    ["created-min-isr", ["min-isr-1"], (topic) => create({ topic, configEntries: MIN_ISR_1 })],
+    [
+      "altered-min-isr",
+      ["min-isr-1"],
+      (name) =>
+        change(name, (admin) =>
+          admin.alterConfigs({
+            validateOnly: false,
+            resources: [
+              { type: kafkajs.ConfigResourceTypes.TOPIC, name, configEntries: MIN_ISR_1 },
+            ],
+          }),
+        ),
+    ],
+    [
+      "reassigned",
+      ["single-replica"],
+      (topic) =>
+        change(topic, (admin) =>
+          admin.alterPartitionReassignments({
+            topics: [{ topic, partitionAssignment: [{ partition: 0, replicas: [1] }] }],
+          }),
+        ),
+    ],
+    ["created-with-defaults", [], (topic) => create({ topic })],
+    [
+      "already-existing",
+      [],
+      (topic) => change(topic, () => create({ topic, replicationFactor: 1 })),
+    ],
+    ["single-by-the-kit", [], (topic) => cluster.createTopic(topic, { replicationFactor: 1 })],
+    [
+      "min-isr-by-the-kit",
+      [],
+      (topic) =>
+        cluster
+          .createTopic(topic)
+          .then(() => cluster.configureTopic(topic, { "min.insync.replicas": 1 })),
+    ],
+  ])("named %s has the doubts %j", async ([topic, codes, setUp]) => {
+    await setUp(topic);
+    await (
+      await writerOf(topic)
+    )("order");
+    expect(await doubtsAbout(topic)).toEqual(codes);
+  });
+});
+
+test.for([
+  ["is not killed", false],
+  ["is killed", true],
+] as const)("a consumer that commits before it stores, and %s", async ([, isKilled]) => {
+  const topic = `buffered-${isKilled}`;
+  await cluster.createTopic(topic);
+  const buffer: string[] = [];
+  await consume(topic, (value) => buffer.push(value));
+  // The buffer is flushed at the twentieth reading. The pauses between the readings make that at least two seconds.
+  let readCount = 0;
+  const sink = () => (++readCount < 20 ? [] : buffer);
+  const traffic = cluster.keepSending(topic, await writerOf(topic), { sink });
+  await expect.poll(() => buffer.length, { timeout: 30_000 }).toBeGreaterThan(20);
+  if (isKilled) await cluster.scenario("application-crash", { topic, crash: () => {} });
+
+  const outcome = await expect(traffic)
+    .toHaveNoDataLoss()
+    ?.catch((error: unknown) => unwrapped(String(error)));
+  expect(outcome).toEqual(
+    isKilled ? undefined : expect.stringContaining("while the sink still lacked their output"),
+  );
+  expect(await doubtsAbout(topic)).toEqual(isKilled ? [] : ["committed-without-output"]);
+});
