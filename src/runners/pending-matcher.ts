@@ -4,11 +4,14 @@
 export interface MatcherContext {
   readonly isNot?: boolean | undefined;
   /** Vitest's current test. */
-  readonly task?: { readonly context: { onTestFinished(check: () => void): void } } | undefined;
-  /** The errors with which Jest fails the next test that ends. */
-  readonly suppressedErrors?: Error[] | undefined;
-  /** Returns a name if Jest runs the test beside others. */
-  readonly currentConcurrentTestName?: (() => string | undefined) | undefined;
+  readonly task?:
+    | {
+        readonly concurrent?: boolean;
+        readonly context: { onTestFinished(check: () => void): void };
+      }
+    | undefined;
+  /** Returns Jest's current test, which fails if it has errors when it ends. */
+  readonly currentTestIdentity?: (() => { readonly errors?: unknown[] } | undefined) | undefined;
 }
 
 /** Returns the result of a matcher, and fails the current test if that ends first. */
@@ -16,11 +19,16 @@ export function tiedToTest<T>(context: MatcherContext, result: Promise<T>): Prom
   const error = new Error(
     "The test has ended before toHaveNoDataLoss() had its result. Write `await` before the expect(), and give the test a timeout that is longer than the matcher's wait.",
   );
-  const isConcurrent = context.currentConcurrentTestName?.() !== undefined;
-  const pending = (isConcurrent ? undefined : context.suppressedErrors) ?? [];
+  const pending = context.currentTestIdentity?.()?.errors ?? [];
   pending.push(error);
-  context.task?.context.onTestFinished(() => {
-    if (pending.includes(error)) throw error;
-  });
+  try {
+    // Among concurrent tests, Vitest's global `expect` may name another test than the caller.
+    if (context.task?.concurrent !== true)
+      context.task?.context.onTestFinished(() => {
+        if (pending.includes(error)) throw error;
+      });
+  } catch {
+    // The caller is itself a hook of `onTestFinished`, in which Vitest takes no further one.
+  }
   return result.finally(() => void pending.splice(pending.indexOf(error), 1));
 }

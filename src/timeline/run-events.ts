@@ -255,7 +255,7 @@ export interface FaultsChosenEvent {
   readonly skipped: readonly string[];
   /** Whether `named` has the steps that failed in an earlier run, which the option `lastFailed` plays again. */
   readonly isLastFailed?: boolean;
-  /** Whether the run plays the set `default` or `quick`, which tests every server that the application calls. */
+  /** Whether the faults are to reach every server that the application calls, as those of the sets `default` and `quick` are. */
   readonly coversServers?: boolean;
 }
 

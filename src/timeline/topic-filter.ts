@@ -20,9 +20,9 @@ export function filterTopics(
     topics,
     partitionStates: source.partitionStates.filter(isNamed),
     finalLogs: source.finalLogs.filter(isNamed),
-    traffics: source.traffics.filter(
-      ({ topic, timeMs }) => names.includes(topic) && timeMs >= sinceMs,
-    ),
+    traffics: source.traffics
+      .filter(({ timeMs }) => timeMs >= sinceMs)
+      .map((each) => (names.includes(each.topic) ? each : { ...each, earlyCommitCount: 0 })),
     get incomplete() {
       return source.incomplete;
     },

@@ -75,9 +75,11 @@ export function withoutRisks<T extends AuditReport>(report: T): T {
  * commit, and a shard leaves that risk to the merge, because another shard may have the kill.
  */
 export function withRisks<T extends AuditReport & Partial<Pick<RunReport, "run">>>(report: T): T {
-  const { risks = [], doubts, verdict, timeline, run } = withoutRisks(report);
-  const mayBeKilled =
-    run?.shard !== undefined || timeline.faults.some(({ kind }) => kind === "application-crash");
+  const { risks = [], doubts, verdict, timeline, coverage, run } = withoutRisks(report);
+  // Outside a run, a kill may be that of another test, and each traffic has counted its own.
+  const isKilled =
+    coverage !== undefined && timeline.faults.some(({ kind }) => kind === "application-crash");
+  const mayBeKilled = isKilled || (run?.shard?.count ?? 1) > 1;
   const untested = risks.filter(({ code }) => code !== "committed-without-output" || !mayBeKilled);
   return withVerdict({
     ...report,

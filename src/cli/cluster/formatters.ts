@@ -55,6 +55,7 @@ const FORMATTERS: Formatters = {
   readTopic: ({ records }) => records.map((record) => JSON.stringify(record)).join("\n"),
   readIds: (page) => JSON.stringify(page),
   readGroups: ({ groups }) => groups.map((group) => JSON.stringify(group)).join("\n"),
+  beginTraffic: (beginning) => JSON.stringify(beginning),
   recordTraffic: (_output, { topic }) => `Recorded the traffic to topic ${topic}`,
   auditTraffic: (report) => JSON.stringify(report),
   diagnoseWrites: ({ sentences, oldLeaders }) =>

@@ -4,10 +4,13 @@ import {
   addressIn,
   nameOf,
   variablesNaming,
-  variablesOf,
 } from "../../run/application/addresses/server-names.ts";
 import { longFormOf } from "../../run/application/addresses/dependency-option.ts";
-import { type Environment, processesOf } from "../../run/application/processes/spec.ts";
+import {
+  type Environment,
+  processesOf,
+  serverVariablesOf,
+} from "../../run/application/processes/spec.ts";
 import type { Observation } from "../../run/engine/init/observation.ts";
 import type { RunOptions } from "../../run/engine/options/options.ts";
 import { LOOPBACK } from "../../kit/targets/nodes/ports.ts";
@@ -36,7 +39,7 @@ export async function dependencyGuessesOf(
 ): Promise<Guess[]> {
   const guesses = new Map<string, Guess["apply"]>();
   for (const server of servers.flatMap((each) => parseAddress(each) ?? [])) {
-    for (const name of await variablesNaming(server, environmentOf(options, machine)))
+    for (const name of await variablesNaming(server, serverVariablesOf(options, machine.env)))
       guesses.set(name, (earlier) => withDependency(earlier, name));
     const name = nameOf(server);
     const route = (earlier: RunOptions) => withPlaceholders(earlier, server, machine.env);
@@ -56,17 +59,13 @@ export async function dependencyGuessesOf(
 /** Resolves with the running servers on this machine that a variable of the application names. */
 export async function localServersOf(options: RunOptions, machine: Machine): Promise<string[]> {
   if (processesOf(options).length === 0) return [];
-  const env = environmentOf(options, machine);
+  const env = serverVariablesOf(options, machine.env);
   const servers = Object.entries(env).map(async ([name, value = ""]) => {
     const address = addressIn(/.port$/i.test(name) ? `${LOOPBACK}:${value}` : value, env);
     if (address === null || !["localhost", LOOPBACK].includes(address.host)) return [];
     return (await machine.isListening(address.port)) ? `${LOOPBACK}:${address.port}` : [];
   });
   return (await Promise.all(servers)).flat();
-}
-
-function environmentOf(options: RunOptions, machine: Machine): Environment {
-  return variablesOf(machine.env, [options.env, ...processesOf(options).map(([, { env }]) => env)]);
 }
 
 function withDependency(options: RunOptions, dependency: string): RunOptions {

@@ -226,14 +226,14 @@ export interface DeleteRecordsEvent extends EventOrigin {
   })[];
 }
 
-/** A request that has created or changed topics so that the failure of one broker can lose their acknowledged records. */
+/** A request that has created or changed topics so that a failure of brokers can lose their acknowledged records. */
 export interface UnsafeTopicsEvent extends EventOrigin {
   readonly kind: "unsafe-topics";
   readonly topics: readonly UnsafeTopic[];
 }
 
-/** A topic that a request has given one replica, or a `min.insync.replicas=1` of its own. */
+/** A topic that a request has given one replica, `min.insync.replicas=1` or unclean elections. */
 export interface UnsafeTopic {
   readonly topic: string;
-  readonly risk: "single-replica" | "min-isr-1";
+  readonly risk: "single-replica" | "min-isr-1" | "unclean-election";
 }

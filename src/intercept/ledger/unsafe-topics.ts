@@ -18,6 +18,11 @@ import type { UnsafeTopic } from "./events.ts";
 /** The `configOperation` of IncrementalAlterConfigs that sets a value. */
 const SET = 0;
 
+const UNSAFE_CONFIGS = new Map<string, UnsafeTopic["risk"]>([
+  ["min.insync.replicas=1", "min-isr-1"],
+  ["unclean.leader.election.enable=true", "unclean-election"],
+]);
+
 interface Config {
   readonly name: string;
   readonly value: string | null;
@@ -26,7 +31,7 @@ interface Config {
 
 export function describeCreateTopics({ topics, validateOnly }: CreateTopicsRequest) {
   const unsafe = topics.flatMap(({ name, replicationFactor, assignments, configs }) =>
-    // With one replica, no other min ISR is possible.
+    // With one replica, the configs of replication have no effect.
     replicationFactor === 1 || assignments.some(({ brokerIds }) => brokerIds.length === 1)
       ? ({ topic: name, risk: "single-replica" } as const)
       : unsafeConfigsOf(name, configs),
@@ -60,9 +65,10 @@ export function describeReassignments({ topics }: AlterPartitionReassignmentsReq
 }
 
 function unsafeConfigsOf(topic: string, configs: readonly Config[]): UnsafeTopic[] {
-  const isUnsafe = ({ name, value, configOperation = SET }: Config): boolean =>
-    name === "min.insync.replicas" && configOperation === SET && Number(value) === 1;
-  return configs.some(isUnsafe) ? [{ topic, risk: "min-isr-1" }] : [];
+  return configs.flatMap(({ name, value, configOperation = SET }) => {
+    const risk = UNSAFE_CONFIGS.get(`${name}=${value?.trim().toLowerCase()}`);
+    return risk === undefined || configOperation !== SET ? [] : { topic, risk };
+  });
 }
 
 /** A request without a response, or with a timeout, may have taken effect, so only another error leaves a topic out. */

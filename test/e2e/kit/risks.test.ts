@@ -16,8 +16,15 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 /** Returns a function that writes a value to a topic. */
-async function writerOf(topic: string, acks = -1) {
-  const producer = kafkaClient(...cluster.brokers).producer({ allowAutoTopicCreation: false });
+async function writerOf(topic: string, acks = -1, clientId = "shop") {
+  const retry = { retries: 100, maxRetryTime: 500 };
+  const kafka = new kafkajs.Kafka({
+    brokers: cluster.brokers,
+    clientId,
+    retry,
+    logLevel: kafkajs.logLevel.NOTHING,
+  });
+  const producer = kafka.producer({ allowAutoTopicCreation: false });
   onTestFinished(() => producer.disconnect());
   await producer.connect();
   return (value: string) => producer.send({ topic, acks, messages: [{ value }] });
@@ -71,7 +78,9 @@ test("a traffic fails for a loss that a second copy has hidden, and the next one
   await first.waitForAcks(5);
   const safe = await writerOf("refunds");
   const { lost } = await first.stop();
-  for (const id of lost) await safe(id);
+  // A second copy from the same client could be a retry after a lost response.
+  const repair = await writerOf("refunds", -1, "repair");
+  for (const id of lost) await repair(id);
 
   expect(lost).not.toHaveLength(0);
   await expect(expect(first).toHaveNoDataLoss({ allow: ["acks-below-all"] })).rejects.toThrow(
@@ -84,12 +93,12 @@ test("a traffic fails for a loss that a second copy has hidden, and the next one
 
 test("a fault that never hits is a doubt of the audit, and stop() rejects for it", async () => {
   await cluster.createTopic("payments");
-  const traffic = cluster.keepSending("payments", await writerOf("payments"));
   const fault = await cluster.injectRequestFault({
     api: "Fetch",
     topic: "payments",
     action: "drop-response",
   });
+  const traffic = cluster.keepSending("payments", await writerOf("payments"));
   await traffic.waitForAcks(5);
   await fault.remove();
 
@@ -97,6 +106,9 @@ test("a fault that never hits is a doubt of the audit, and stop() rejects for it
   await expect(expect(traffic).toHaveNoDataLoss()).rejects.toThrow("No injected fault has hit");
   await expect(traffic).toHaveNoDataLoss({ allow: ["faults-without-hit"] });
   expect(await doubtsAbout("payments")).toEqual(["faults-without-hit"]);
+  const audit = (topic: string) => holdfast(`audit --url ${cluster.controlUrl} --topic ${topic}`);
+  expect((await audit("payments")).stdout).toContain("No injected fault has hit");
+  expect((await audit("refunds")).stdout).not.toContain("No injected fault has hit");
 });
 
 describe("a topic", () => {
@@ -139,6 +151,15 @@ describe("a topic", () => {
           }),
         ),
     ],
+    [
+      "created-unclean",
+      ["unclean-election"],
+      (topic) =>
+        create({
+          topic,
+          configEntries: [{ name: "unclean.leader.election.enable", value: "True" }],
+        }),
+    ],
     ["created-with-defaults", [], (topic) => create({ topic })],
     [
       "already-existing",
@@ -164,8 +185,9 @@ describe("a topic", () => {
 });
 
 test.for([
-  ["is not killed", false],
+  // The kill of the first test must not count for the second.
   ["is killed", true],
+  ["is not killed", false],
 ] as const)("a consumer that commits before it stores, and %s", async ([, isKilled]) => {
   const topic = `buffered-${isKilled}`;
   await cluster.createTopic(topic);

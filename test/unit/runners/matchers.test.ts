@@ -75,13 +75,27 @@ describe("a matcher that has no result when its test ends", () => {
     expect(checks[0]).not.toThrow();
   });
 
-  test("fails a test of Jest, but no other test that runs beside it", async () => {
-    const suppressedErrors: Error[] = [];
-    await begin({ suppressedErrors })();
-    begin({ suppressedErrors, currentConcurrentTestName: () => "a concurrent test" });
-    expect(suppressedErrors).toEqual([]);
-    begin({ suppressedErrors });
-    expect(suppressedErrors.join()).toContain(NOT_AWAITED);
+  test("fails a test of Jest", async () => {
+    const errors: unknown[] = [];
+    const finish = begin({ currentTestIdentity: () => ({ errors }) });
+    expect(errors.join()).toContain(NOT_AWAITED);
+    await finish();
+    expect(errors).toEqual([]);
+  });
+
+  describe.concurrent("fails no other test that runs beside it", () => {
+    const { promise, resolve } = Promise.withResolvers();
+    test("the slow test", () => expect({ audit: () => promise }).toHaveNoDataLoss());
+    test("the quick test", ({ onTestFinished }) => {
+      onTestFinished(() => resolve(auditReport()));
+      return expect({ audit: () => Promise.resolve(auditReport()) }).toHaveNoDataLoss();
+    });
+  });
+
+  test("can be awaited in a hook", ({ onTestFinished }) => {
+    onTestFinished(() =>
+      expect({ audit: () => Promise.resolve(auditReport()) }).toHaveNoDataLoss(),
+    );
   });
 
   test.fails("fails this test", () => {

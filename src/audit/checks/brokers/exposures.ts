@@ -52,7 +52,11 @@ export function findWeakAcks(evidence: Evidence, isWanted: (usage: Usage) => boo
   );
 }
 
-function exposuresOf(evidence: Evidence, code: keyof typeof RULES, usages: readonly Usage[]) {
+export function exposuresOf(
+  evidence: Evidence,
+  code: keyof typeof RULES,
+  usages: readonly Usage[],
+) {
   const affected = usages.flatMap((usage) => {
     const fix = RULES[code](usage, evidence);
     return fix === false ? [] : { fix, ...usage };

@@ -43,7 +43,7 @@ export class Evidence {
   readonly compaction = new Compaction(this);
   readonly lostAborts: readonly LostAbort[];
   /** The topics that a client has made unsafe. What the user has chosen in the console, or a feed has copied, is not among them. */
-  readonly unsafeTopics: UnsafeTopic[] = [];
+  readonly unsafeTopics: (UnsafeTopic & { readonly timeMs: number })[] = [];
   /** The client ids that produced, fetched or committed. */
   readonly clientIds = new Set<string>();
   /**
@@ -181,7 +181,7 @@ export class Evidence {
     if (event.kind === "delete-records")
       for (const each of event.partitions) this.logs.of(each)?.noteDeletion(each.offset);
     else if (![CONSOLE_CLIENT_ID, FEED_CLIENT_ID].includes(event.clientId))
-      this.unsafeTopics.push(...event.topics);
+      this.unsafeTopics.push(...event.topics.map((each) => ({ ...each, timeMs: event.timeMs })));
   }
 
   #readSend(send: Send, { identities }: IdentifiedBatch): void {

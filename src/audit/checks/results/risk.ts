@@ -8,6 +8,7 @@ export const RISK_CODES = [
   "acks-below-all",
   "single-replica",
   "min-isr-1",
+  "unclean-election",
   "kafkajs-skips-partition",
   "faults-without-hit",
   "committed-without-output",
@@ -19,6 +20,7 @@ export type CodedRisk = { readonly subjects: readonly string[] } & Coded<{
   "acks-below-all": { acks: readonly number[]; fix: Fix };
   "single-replica": object;
   "min-isr-1": object;
+  "unclean-election": object;
   "kafkajs-skips-partition": object;
   "faults-without-hit": { faults: readonly TestFault[] };
   "committed-without-output": { count: number };
@@ -32,8 +34,8 @@ export interface TestFault {
   readonly kind: "request" | "disk";
   readonly rule: object;
   readonly hits: number;
-  /** When it was injected, if it may be that of another test on a shared cluster. */
-  readonly timeMs?: number;
+  /** When it was removed, or had its last hit, if it has ended. */
+  readonly endMs?: number | undefined;
 }
 
 /** Returns a risk if there are faults and none has hit, because the absence of a loss then proves nothing. */

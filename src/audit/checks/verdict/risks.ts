@@ -1,11 +1,17 @@
 // Finds the risks: the ways to lose records that the evidence shows, whether or not any were lost.
 import { CONSOLE_CLIENT_ID } from "../../../intercept/call.ts";
+import type { UnsafeTopic } from "../../../timeline/events.ts";
 import type { AuditSource } from "../../../timeline/source.ts";
-import { findSkippablePartitions, findWeakAcks } from "../brokers/exposures.ts";
+import {
+  exposuresOf,
+  findSkippablePartitions,
+  findWeakAcks,
+  usagesOf,
+} from "../brokers/exposures.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { ObservedTraffic } from "../processes/process-traffic.ts";
-import { type CodedRisk, findFaultsWithoutHit, type TestFault } from "../results/risk.ts";
+import { type CodedRisk, findFaultsWithoutHit } from "../results/risk.ts";
 import type { AuditRequest } from "../results/types.ts";
 
 /** The part of a run's results on which its risks depend. */
@@ -29,14 +35,17 @@ export function findRisks(
   { testFaults = [], topics: named }: AuditRequest,
   run: RunRisks | undefined,
 ): CodedRisk[] {
-  const { traffics } = evidence.source;
+  const { traffics, topics } = evidence.source;
+  const createdMs = Math.min(
+    ...topics.flatMap((each) => (each.deletedMs === null ? each.createdMs : [])),
+  );
   // A run's drivers and commands are not the application, and neither is the console.
   const isOfApplication = ({ clientId, topic }: ProducerActivity): boolean =>
     clientId !== CONSOLE_CLIENT_ID && (run?.traffic.topicsWithWeakAcks.has(topic) ?? true);
-  const counted = new Set(traffics.flatMap(({ topic, sinkTopic }) => [topic, sinkTopic]));
-  const uncounted = (run?.hasInput === true ? [] : findSkippablePartitions(evidence))
-    .flatMap(({ topics }) => topics)
-    .filter((topic) => !counted.has(topic));
+  const skippable = run?.hasInput === true ? [] : findSkippablePartitions(evidence);
+  const uncounted = skippable
+    .flatMap((each) => each.topics)
+    .filter((topic) => !isCounted(evidence, topic));
   const earlyCommits = [
     ...(run?.earlyCommits ?? []),
     ...traffics.map((each) => ({ ...each, areSinksTopics: each.sinkTopic !== null })),
@@ -45,32 +54,49 @@ export function findRisks(
     ...findWeakAcks(evidence, isOfApplication),
     ...findUnsafeTopics(evidence),
     ...riskOfTopics("kafkajs-skips-partition", uncounted),
+    // On a shared cluster, a fault that has ended before the audited topics were created is that of an earlier test.
     ...findFaultsWithoutHit(
-      testFaults.filter((fault) => named === undefined || concerns(fault, evidence.source)),
+      testFaults.filter(({ endMs = Infinity }) => named === undefined || endMs >= createdMs),
     ),
     ...findEarlyCommits(evidence, earlyCommits),
     ...(run?.servers ?? []),
   ];
 }
 
-/** Whether a fault may belong to the test that has the audited topics: it is no older than they are, and is not aimed elsewhere. */
-function concerns({ rule, timeMs }: TestFault, { topics }: AuditSource): boolean {
-  if (timeMs === undefined) return true;
-  const current = topics.filter(
-    ({ deletedMs, createdMs }) => deletedMs === null && createdMs <= timeMs,
+/** Whether a traffic has counted the records of a topic, and no leader has changed under later writes. */
+function isCounted({ source, producers, logs, cluster }: Evidence, topic: string): boolean {
+  const timeMs = source.traffics.findLast((each) =>
+    [each.topic, each.sinkTopic].includes(topic),
+  )?.timeMs;
+  if (timeMs === undefined) return false;
+  return (
+    producers.all().every((each) => each.topic !== topic || each.lastSendMs <= timeMs) ||
+    logs.all.every((log) => log.topic !== topic || !cluster.hasLeaderChangedSince(log, timeMs))
   );
-  if ("topic" in rule) return current.some(({ name }) => name === rule.topic);
-  return current.length > 0 && !["group", "transactionalId", "clientId"].some((key) => key in rule);
 }
 
-/** Returns the risks of the topics that a client has made unsafe, and that have been written to. One broker allows nothing safer. */
-function findUnsafeTopics({ source, unsafeTopics, firstAcknowledgedOffsets }: Evidence) {
+/** Returns the risks of the topics that a client has made unsafe, and that have got records in that state. */
+function findUnsafeTopics(evidence: Evidence): CodedRisk[] {
+  const { source, cluster, unsafeTopics, firstAcknowledgedOffsets } = evidence;
+  // One broker allows nothing safer.
   if (source.brokerCount < 2) return [];
-  const written = new Set(firstAcknowledgedOffsets.keys().map(({ topic }) => topic));
-  return (["single-replica", "min-isr-1"] as const).flatMap((code) =>
+  const writtenIds = new Set(firstAcknowledgedOffsets.keys().map(({ topicId }) => topicId));
+  const usages = Map.groupBy(usagesOf(evidence), ({ topicId }) => topicId);
+  const exposed = unsafeTopics.filter(({ topic, risk, timeMs }) => {
+    const { topicId = "" } =
+      source.topics.find(
+        ({ name, deletedMs }) => name === topic && timeMs < (deletedMs ?? Infinity),
+      ) ?? {};
+    // A feed has no usage, and a proxy may sample a config only after the writes.
+    const own = cluster.isSampled ? undefined : usages.get(topicId);
+    return (
+      writtenIds.has(topicId) && (own === undefined || exposuresOf(evidence, risk, own).length > 0)
+    );
+  });
+  return [...Map.groupBy(exposed, ({ risk }) => risk)].flatMap(([risk, same]) =>
     riskOfTopics(
-      code,
-      unsafeTopics.flatMap(({ topic, risk }) => (risk === code && written.has(topic) ? topic : [])),
+      risk,
+      same.map(({ topic }) => topic),
     ),
   );
 }
@@ -99,7 +125,7 @@ function commitsOnlyInTransactions({ logs, consumers, transactions }: Evidence, 
 }
 
 function riskOfTopics(
-  code: "single-replica" | "min-isr-1" | "kafkajs-skips-partition",
+  code: UnsafeTopic["risk"] | "kafkajs-skips-partition",
   topics: readonly string[],
 ): CodedRisk[] {
   return topics.length === 0 ? [] : [{ code, subjects: [...new Set(topics)].sort() }];

@@ -22,6 +22,10 @@ const WORDS: WordsByCode<CodedRisk, Doubt> = {
       "acknowledges records alone, even with acks=all, and can lose them.",
     remedy: "Set min.insync.replicas=2 on the topic.",
   }),
+  "unclean-election": ({ subjects }) => ({
+    reason: `A client has enabled unclean elections on ${topics(subjects)}, so an out-of-sync replica can become the leader and discard acknowledged records.`,
+    remedy: "Set unclean.leader.election.enable=false on the topic.",
+  }),
   "kafkajs-skips-partition": ({ subjects }) => ({
     reason: `kafkajs may have dropped records for ${formatList(subjects)} that no broker has seen. ${KAFKAJS_BUG}`,
     remedy:

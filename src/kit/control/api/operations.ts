@@ -80,6 +80,10 @@ const allow = z
 const position = z.object({ partition: count, offset: z.int() });
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
+const faultIds = z
+  .array(count)
+  .optional()
+  .describe("The request and disk faults of the test, of which one must have hit");
 const successor = selector.optional().describe("The node to move to; default any other");
 const startWait = {
   timeoutMs: count
@@ -179,6 +183,7 @@ const TABLE = {
           "The number of records whose write the test has seen fail, exactly or at most; more fail the audit",
         ),
       allow,
+      faultIds,
       ...wait,
     }),
     output: auditReport,
@@ -445,6 +450,13 @@ const TABLE = {
     arguments: ["topic"],
     example: { topic: "orders" },
   },
+  beginTraffic: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Read the time of the audits' clock, and the faults that are in force",
+    input: nothing,
+    output: z.object({ startMs: z.number(), faultIds: z.array(count) }),
+  },
   recordTraffic: {
     group: "Topics and groups",
     kind: "mutation",
@@ -467,17 +479,14 @@ const TABLE = {
     input: input({
       topic,
       sinkTopic,
-      durationMs: count.describe("How long ago the traffic began, in milliseconds"),
-      faultIds: z
-        .array(count)
-        .optional()
-        .describe("The faults of its test, of which one must have hit"),
+      startMs: z.number().describe("When the traffic began, from begin-traffic"),
+      faultIds,
       allow,
       ...wait,
     }),
     output: auditReport,
     arguments: ["topic"],
-    example: { topic: "orders", durationMs: 10_000 },
+    example: { topic: "orders", startMs: 0 },
   },
   diagnoseWrites: {
     group: "Topics and groups",

@@ -290,6 +290,7 @@ export class Cluster {
         (await this.#connection.call("readGroups", { topic: name })).groups,
       countCrashes: () => this.#crashCount,
       audits: {
+        begin: () => this.#connection.call("beginTraffic", {}),
         record: (traffic) => this.#connection.call("recordTraffic", traffic),
         run: (traffic) => this.#connection.call("auditTraffic", traffic),
         listTopics: async () => {
@@ -533,8 +534,10 @@ export class Cluster {
    *
    * @example expect(await cluster.audit()).toHaveNoDataLoss();
    */
-  audit(options: AuditOptions & WaitOptions = {}): Promise<AuditReport> {
-    return this.#connection.call("audit", options);
+  async audit(options: AuditOptions & WaitOptions = {}): Promise<AuditReport> {
+    // A test that names its topics may share the cluster, so only its own faults count.
+    const faultIds = checked(options).topics && this.#faults.map(({ id }) => id);
+    return this.#connection.call("audit", { ...options, faultIds });
   }
 
   /**

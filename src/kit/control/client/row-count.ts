@@ -4,8 +4,9 @@ import { distinctOf, type IdTally } from "./id-tally.ts";
 import type { Sink } from "./sinks.ts";
 
 const SAMPLE_COUNT = 10;
-/** A time as a number, a UUID or a hash. */
-const GENERATED = /^\d{10,}$|^(?=.*\d).{16}/;
+const TIME_AS_NUMBER = /^\d{10,}$/;
+/** An integer, a UUID or a hash. It is a generated key if no other row has it in its place. */
+const KEY = /^\d+$|^(?=.*\d).{16}/;
 
 /**
  * Learns how many rows a send has in a consumer's sink, by the rule of a run. A run does so before its first fault. A traffic
@@ -27,17 +28,18 @@ export class RowCount {
       const tokens = BINARY.test(text) ? [`#${checksum}`] : tokensOf(text);
       rows.set(checksum, this.#tokens.getOrInsert(checksum, tokens));
     }
-    // A serial key is an integer that no other row has in its place.
     const isKept = (token: string, at: number): boolean =>
-      !GENERATED.test(token) &&
-      (/\D/.test(token) || [...rows.values()].filter((row) => row[at] === token).length > 1);
+      !TIME_AS_NUMBER.test(token) &&
+      (!KEY.test(token) || [...rows.values()].filter((row) => row[at] === token).length > 1);
     const counts = rowsById.map(
       (each) => new Set(each.map((row) => rows.get(row.checksum)?.filter(isKept).join())).size,
     );
     const range = countRangeOf(counts.slice(0, SAMPLE_COUNT), counts);
-    // A redelivery repeats consecutive ids. So what both the first and the last ids have is required, however the rows differ.
-    const lengths = new Set(rowsById.map(({ length }) => length));
-    this.requiredCount = lengths.size === 1 ? Math.max(...lengths) : (range?.minCount ?? 1);
-    return range;
+    this.requiredCount = range?.minCount ?? 1;
+    // If both the first and the last ids have more rows than another, that is two redeliveries, or the loss of a row with its own key.
+    const maxCount = Math.min(...rowsById.map(({ length }) => length));
+    const hasFewer = (id: string): boolean => distinctOf(tally.copiesOf(id)).length < maxCount;
+    if (range === null || maxCount <= range.maxCount || !ids.some(hasFewer)) return range;
+    return { ...range, maxCount };
   }
 }

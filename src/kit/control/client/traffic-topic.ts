@@ -4,7 +4,7 @@ import type { TopicGroup } from "../../../client/groups.ts";
 import type { Position } from "../../../client/topic-read.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
-import type { InputOf } from "../api/operations.ts";
+import type { InputOf, OutputOf } from "../api/operations.ts";
 import type { Fault } from "./fault.ts";
 import type { ReadIds } from "./sinks.ts";
 
@@ -20,6 +20,7 @@ export interface TrafficCluster {
   readonly countCrashes: () => number;
   /** Absent if the brokers keep no ledger that can be read. */
   readonly audits?: {
+    readonly begin: () => Promise<OutputOf<"beginTraffic">>;
     readonly record: (traffic: InputOf<"recordTraffic">) => Promise<unknown>;
     readonly run: (traffic: InputOf<"auditTraffic">) => Promise<AuditReport>;
     readonly listTopics: () => Promise<readonly string[]>;

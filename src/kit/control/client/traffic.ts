@@ -6,6 +6,7 @@ import type { AuditReport } from "../../../audit/report/model/types.ts";
 import { findFaultsWithoutHit } from "../../../audit/checks/results/risk.ts";
 import type { AuditOptions } from "../../../audit/checks/results/types.ts";
 import { explainRisk } from "../../../audit/report/findings/risks.ts";
+import type { OutputOf } from "../api/operations.ts";
 import type { WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
 import { Comparer, type Consumers } from "./comparer.ts";
@@ -80,11 +81,12 @@ export class Traffic {
   readonly #topic: TrafficTopic;
   readonly #sender: Sender;
   readonly #comparer: Comparer;
-  readonly #startMs = clock.nowMs();
+  /** The cluster's time before the first send, and the faults that were in force then. Undefined without an audit. */
+  readonly #beginning: Promise<OutputOf<"beginTraffic">> | undefined;
   readonly #earlierCrashCount: number;
   /** The number of the cluster's faults that were injected before this traffic. */
   readonly #earlierFaultCount: number;
-  /** The faults that were injected during this traffic. Null until it stops. */
+  /** The faults that were injected until this traffic stopped. Null until then. */
   #faults: TrafficCluster["faults"] | null = null;
 
   /** @internal */
@@ -119,9 +121,11 @@ export class Traffic {
     // Each traffic listens to the signal while it waits.
     setMaxListeners(0, cluster.closed);
     void this.#comparer.watchConsumers();
-    void this.#topic
-      .readStart(() => sender.hasEnded())
-      .then(() => sender.run(concurrency, 1000 / ratePerSecond));
+    this.#beginning = cluster.audits?.begin();
+    // `stop` reports an error of the beginning.
+    void Promise.allSettled([this.#beginning, this.#topic.readStart(() => sender.hasEnded())]).then(
+      () => sender.run(concurrency, 1000 / ratePerSecond),
+    );
   }
 
   /**
@@ -154,7 +158,7 @@ export class Traffic {
    * `INVALID_STATE` if the sink's function throws.
    *
    * Rejects with `TIMEOUT` if a send does not settle, and with `INVALID_STATE` if none was acknowledged.
-   * Rejects with `INVALID_STATE` if the test has injected request faults or disk faults during the traffic, and none has hit.
+   * Rejects with `INVALID_STATE` if request faults or disk faults of the test were in force during the traffic, and none has hit.
    * Rejects with `INVALID_ARGUMENT` if the ids cannot be seen: the topic has none of them, but has new records without any id.
    * It also does so if the topic has an id in records that differ, unless the traffic has {@link TrafficOptions.recordsPerSend}.
    */
@@ -180,8 +184,8 @@ export class Traffic {
     try {
       const faultIds = (await this.#stopSending(options)).map(({ id }) => id);
       const result = await this.#compare(options, checksDuplicates);
-      const durationMs = Math.ceil(clock.nowMs() - this.#startMs);
-      const traffic = { ...this.#comparer.topics, durationMs, faultIds, allow };
+      const { startMs = 0 } = (await this.#beginning) ?? {};
+      const traffic = { ...this.#comparer.topics, startMs, faultIds, allow };
       // After a loss, the audit only explains it.
       const audit = await this.#cluster.audits?.run(traffic).catch((error: unknown) => {
         if (result.lost.length === 0) throw error;
@@ -193,11 +197,11 @@ export class Traffic {
     }
   }
 
-  /** Waits for the sends in flight, and resolves with the faults that were injected during the traffic. */
+  /** Waits for the sends in flight, and resolves with the test's faults that were in force during the traffic. */
   async #stopSending(options: WaitOptions): Promise<TrafficCluster["faults"]> {
     const sender = this.#sender;
     sender.isStopped = true;
-    const faults = (this.#faults ??= this.#cluster.faults.slice(this.#earlierFaultCount));
+    const faults = (this.#faults ??= [...this.#cluster.faults]);
     const topic = this.#topic.name;
     await this.#deadlineOf("stop", options).until(`the last sends to topic ${topic}`, () => {
       sender.throwIfMisused();
@@ -208,7 +212,10 @@ export class Traffic {
       const message = `${problem} Call waitForAcks() before stop(). ${sender.describe()}`;
       throw new ClusterError("INVALID_STATE", message);
     }
-    return faults;
+    const { faultIds = [] } = (await this.#beginning) ?? {};
+    return faults.filter(
+      ({ id }, index) => index >= this.#earlierFaultCount || faultIds.includes(id),
+    );
   }
 
   async #compare(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {

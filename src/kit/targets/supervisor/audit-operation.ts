@@ -6,18 +6,27 @@ import type { Handlers, Supervisor } from "./supervisor.ts";
 
 /** The audits of a test, and the record of what its traffics have counted. */
 export const AUDIT_OPERATIONS = {
-  async audit(supervisor, input) {
-    return audit(supervisor, { ...input, testFaults: await supervisor.faults.ofTests() });
+  async audit(supervisor, { faultIds, ...input }) {
+    const faults = await supervisor.faults.ofTest(faultIds);
+    // Without the ids, a fault on another topic than the audited ones is taken for that of another test.
+    const topics = faultIds === undefined ? input.topics : undefined;
+    const testFaults = faults.filter(
+      ({ rule }) => !("topic" in rule) || topics?.includes(String(rule.topic)) !== false,
+    );
+    return audit(supervisor, { ...input, testFaults });
   },
 
-  async auditTraffic(
-    supervisor,
-    { topic, sinkTopic = topic, durationMs, faultIds = [], ...options },
-  ) {
-    const trafficStartMs = supervisor.timeline.nowMs() - durationMs;
-    const testFaults = await Promise.all(faultIds.map((id) => supervisor.faults.get(id)));
+  async auditTraffic(supervisor, { topic, sinkTopic = topic, startMs, faultIds = [], ...options }) {
+    const testFaults = await supervisor.faults.ofTest(faultIds);
     const topics = [...new Set([topic, sinkTopic])];
-    return audit(supervisor, { ...options, topics, trafficStartMs, testFaults });
+    return audit(supervisor, { ...options, topics, trafficStartMs: startMs, testFaults });
+  },
+
+  beginTraffic({ timeline, faults }) {
+    return Promise.resolve({
+      startMs: timeline.nowMs(),
+      faultIds: faults.active.map(({ id }) => id),
+    });
   },
 
   recordTraffic({ timeline }, { sinkTopic = null, ...traffic }) {

@@ -21,22 +21,27 @@ export interface InjectedFault {
 
 interface Entry {
   readonly fault: InjectedFault;
-  /** When a test injected it, on the clock of the timeline. Null if a scenario was in progress. */
-  readonly testTimeMs: number | null;
+  readonly isOfScenario: boolean;
+  /** When it was removed or spent, on the clock of the timeline. */
+  endMs?: number;
   hits: number;
   isRemoved: boolean;
+}
+
+interface RegistryCluster {
+  readonly nowMs: () => number;
+  readonly isInScenario: () => boolean;
 }
 
 /** The request faults and disk faults of a cluster, by id. A removed fault keeps its hit count. */
 export class FaultRegistry {
   readonly #entries = new Map<number, Entry>();
   readonly #history: Pick<FaultHistory, "onHit" | "onRemoved">;
-  readonly #testTimeMs: () => number | null;
+  readonly #cluster: RegistryCluster;
 
-  /** `testTimeMs` returns the time on the clock of the timeline, or null while a scenario is in progress. */
-  constructor(history: Pick<FaultHistory, "onHit" | "onRemoved">, testTimeMs: () => number | null) {
+  constructor(history: Pick<FaultHistory, "onHit" | "onRemoved">, cluster: RegistryCluster) {
     this.#history = history;
-    this.#testTimeMs = testTimeMs;
+    this.#cluster = cluster;
   }
 
   /** The faults that have not been removed, and can still hit. */
@@ -47,19 +52,27 @@ export class FaultRegistry {
       .filter((fault) => !isSpent(fault));
   }
 
-  /** Resolves with the faults that tests have injected themselves, also the removed ones. */
-  ofTests(): Promise<TestFault[]> {
-    const own = [...this.#entries].flatMap(([id, { testTimeMs: timeMs }]) =>
-      timeMs === null ? [] : { id, timeMs },
+  /** Resolves with these faults, by default all that no scenario has injected, also the removed ones. */
+  ofTest(
+    ids: readonly number[] = [...this.#entries.keys()].filter(
+      (id) => !this.#entry(id).isOfScenario,
+    ),
+  ): Promise<TestFault[]> {
+    return Promise.all(
+      ids.map(async (id) => ({ ...(await this.get(id)), endMs: this.#entry(id).endMs })),
     );
-    return Promise.all(own.map(async ({ id, timeMs }) => ({ ...(await this.get(id)), timeMs })));
   }
 
   /** Adds the fault that `create` returns for a new id, and resolves when it is in force. */
   async add(create: (id: number) => InjectedFault): Promise<FaultInfo> {
     const id = this.#entries.size + 1;
     const fault = create(id);
-    this.#entries.set(id, { fault, testTimeMs: this.#testTimeMs(), hits: 0, isRemoved: false });
+    this.#entries.set(id, {
+      fault,
+      isOfScenario: this.#cluster.isInScenario(),
+      hits: 0,
+      isRemoved: false,
+    });
     for (const node of fault.nodes) fault.install(node, 0);
     return this.get(id);
   }
@@ -69,6 +82,7 @@ export class FaultRegistry {
     const entry = this.#entry(id);
     if (!entry.isRemoved) for (const node of entry.fault.nodes) entry.fault.uninstall(node);
     entry.isRemoved = true;
+    entry.endMs ??= this.#cluster.nowMs();
     this.#history.onRemoved(id);
     return this.get(id);
   }
@@ -101,6 +115,7 @@ export class FaultRegistry {
   recordHit(id: number, node: SupervisedNode): void {
     const entry = this.#entry(id);
     entry.hits += 1;
+    if (isSpent(infoOf(entry))) entry.endMs ??= this.#cluster.nowMs();
     this.#history.onHit(infoOf(entry), node.id);
   }
 

@@ -75,9 +75,10 @@ export class Supervisor {
     nowMs: () => this.timeline.nowMs(),
     scenario: () => this.target.scenario,
   });
-  readonly faults = new FaultRegistry(this.history, () =>
-    this.target.isInUse ? null : this.timeline.nowMs(),
-  );
+  readonly faults = new FaultRegistry(this.history, {
+    nowMs: () => this.timeline.nowMs(),
+    isInScenario: () => this.target.isInUse,
+  });
   readonly requestFaults: RequestFaults;
   readonly securityOperations: SecurityOperations;
   readonly #gate = new RequestGate(this.#nodes);

@@ -5,18 +5,6 @@ import { parseLocation, schemeAt } from "./location.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/** The variables that lead to tools, and not to a server of the application. */
-const TOOL_VARIABLE = /proxy|registry|mirror|^(pip|uv|npm|docker)_/i;
-
-/** Returns the variables in which an application may find a server: those that it inherits, and those of its own. */
-export function variablesOf(
-  inherited: Variables,
-  own: readonly (Variables | undefined)[],
-): Variables {
-  const others = Object.entries(inherited).filter(([name]) => !TOOL_VARIABLE.test(name));
-  return Object.fromEntries([...others, ...own.flatMap((env) => Object.entries(env ?? {}))]);
-}
-
 /** Resolves with the value of `--dependency` for a server: a variable with its address, or else `NAME=ADDRESS`. */
 export async function dependencyOf(server: Address, env: Variables): Promise<string> {
   const [name] = await variablesNaming(server, env);

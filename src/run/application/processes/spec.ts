@@ -236,3 +236,15 @@ function valuesWithBrokers(env: Environment, brokers: string): Environment {
     Object.entries(env).map(([name, value]) => [name, value && withBrokers(value, brokers)]),
   );
 }
+
+/** Returns the variables in which an application may find a server: its own, and the inherited ones that do not lead to a tool. */
+export function serverVariablesOf(
+  options: ApplicationOptions,
+  inherited: Environment,
+): Environment {
+  const others = Object.entries(inherited).filter(
+    ([name]) => !/proxy|registry|mirror|^(pip|uv|npm|docker)_/i.test(name),
+  );
+  const own = [options.env, ...processesOf(options).map(([, { env }]) => env)];
+  return Object.fromEntries([...others, ...own.flatMap((env) => Object.entries(env ?? {}))]);
+}

@@ -67,6 +67,8 @@ export interface RunConfig extends Description {
   readonly outageMs: number | undefined;
   /** The names of the scenarios to leave out. */
   readonly skip: readonly string[];
+  /** Whether the faults are to reach every server that the application calls, because the user has not named them. */
+  readonly coversServers: boolean;
   /** Whether to play no further fault once the sinks show harm. */
   readonly bails: boolean;
   readonly audit: AuditOptions;
@@ -163,6 +165,7 @@ export function configOf(options: RunOptions): RunConfig {
     recoveryTimeoutMs: options.recoveryTimeoutMs ?? null,
     outageMs: options.outageMs,
     skip,
+    coversServers: coversServers(schedule),
     bails: options.bail === true,
     audit,
     ...knownOf(options),
@@ -236,6 +239,13 @@ function scheduleOf(options: RunOptions, application: Description["application"]
       : { kind: "plan", plan: withOutage(parsed, options) };
   }
   return { kind: "rounds", names: faults?.map(reportedNameOf) ?? ["default"], seed };
+}
+
+function coversServers(schedule: Schedule): boolean {
+  return (
+    schedule.kind === "rounds" &&
+    ["default", "quick", "all"].some((set) => schedule.names.includes(set))
+  );
 }
 
 /** Gives the option `outageMs` to the scenarios that have no value of their own. */

@@ -79,7 +79,7 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
   const faults = given?.map(reportedNameOf);
   checkNames(faults ?? [], run);
   return {
-    run,
+    run: { ...run, coversServers: faults === undefined },
     settings: {
       depth,
       names: faults ?? null,

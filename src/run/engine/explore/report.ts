@@ -38,10 +38,6 @@ export function reportOf(
     ...withRunWarnings(total, warnings),
     findings: [...failures.flatMap(({ findings }) => findings), ...total.findings],
     doubts,
-    // Faults that the user has named need not reach every server.
-    risks: total.risks?.filter(
-      ({ code }) => settings.names === null || code !== "server-without-fault",
-    ),
     run: {
       ...total.run,
       seed: settings.seed,

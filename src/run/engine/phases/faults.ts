@@ -52,7 +52,7 @@ export class FaultPhase {
   #hasCurableStep = false;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
-    const { scenarios, skip, schedule } = config;
+    const { scenarios, skip, schedule, coversServers } = config;
     const { strategy, timeline } = dependencies;
     this.#dependencies = dependencies;
     this.#config = config;
@@ -84,9 +84,6 @@ export class FaultPhase {
     this.names = [...named, ...fromSets];
     this.#log = new StepLog(timeline);
     const isLastFailed = schedule.kind === "plan" && schedule.failedPlan !== undefined;
-    const coversServers =
-      schedule.kind === "rounds" &&
-      ["default", "quick"].some((set) => schedule.names.includes(set));
     const chosen = { named, fromSets, skipped: skip, isLastFailed, coversServers };
     timeline.append({ kind: "faults-chosen", ...chosen });
     this.recordPlan();

@@ -3,8 +3,7 @@ import { parseAddress } from "../../../base/address.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import { requestLogPathOf } from "../../../intercept/supervised/request-log.ts";
 import { describeDependency } from "../../application/dependencies/spec.ts";
-import { variablesOf } from "../../application/addresses/server-names.ts";
-import { processesOf } from "../../application/processes/spec.ts";
+import { serverVariablesOf } from "../../application/processes/spec.ts";
 import type { SetupRun } from "../../application/processes/setup.ts";
 import { EarlyCommits } from "../../../audit/checks/trial/early-commits.ts";
 import type { RunBeginEvent } from "../../../timeline/run-events.ts";
@@ -132,10 +131,7 @@ function monitorOf(cluster: TrialCluster, parts: TrialOutputs & ApplicationParts
       ...dependencies.relayPorts,
       ...schemaRegistry.relayPorts,
     ],
-    variables: variablesOf(process.env, [
-      config.given.env,
-      ...processesOf(config.given).map(([, { env }]) => env),
-    ]),
+    variables: serverVariablesOf(config.given, process.env),
     application,
     tracker,
     setup,

@@ -26,6 +26,7 @@ test("the pages call every operation of the control API that they have no equiva
     "readTopic",
     "readIds",
     "readGroups",
+    "beginTraffic",
     "recordTraffic",
     "auditTraffic",
     "diagnoseWrites",

@@ -127,7 +127,7 @@ export class OutputForms {
 }
 
 function wordsOf(tokens: readonly string[]): string[] {
-  return tokens.filter((token) => !/\d|^(?:true|false|null)$/.test(token));
+  return tokens.filter((token) => !/\d|^(?:true|false|null|none|nil)$/i.test(token));
 }
 
 /** Returns the different words of an output, and an empty one, so that an output without words is required too. */

@@ -87,12 +87,12 @@ describe("acks below all", () => {
 });
 
 describe.for<UnsafeTopic["risk"]>(["single-replica", "min-isr-1"])("a topic with %s", (risk) => {
-  function changedBy(clientId: string | null, topic = "orders"): Script {
+  function changedBy(clientId: string | null, topic = "orders", isWritten = true): Script {
     const script = new Script({ minInsyncReplicas: 1 }, risk === "min-isr-1" ? [1, 2, 3] : [1]);
     const origin = { timeMs: script.nowMs, nodeId: 1, connectionId: "1" };
     if (clientId !== null)
       script.events.push({ kind: "unsafe-topics", topics: [{ topic, risk }], clientId, ...origin });
-    script.send(["a"]);
+    if (isWritten) script.send(["a"]);
     return script;
   }
 
@@ -106,6 +106,24 @@ describe.for<UnsafeTopic["risk"]>(["single-replica", "min-isr-1"])("a topic with
     ["the user has made it so in the console", () => changedBy(CONSOLE_CLIENT_ID)],
     ["the feed has created it again", () => changedBy(FEED_CLIENT_ID)],
     ["it has no records", () => changedBy("app", "scratch")],
+    [
+      "it was deleted, and created again",
+      () => {
+        const script = changedBy("app", "orders", false);
+        script.createTopic({ minInsyncReplicas: 1 }, risk === "min-isr-1" ? [1, 2, 3] : [1]);
+        script.send(["a"]);
+        return script;
+      },
+    ],
+    [
+      "it was corrected before its first write",
+      () => {
+        const script = new Script();
+        script.events.push(changedBy("app").events[0]!);
+        script.send(["a"]);
+        return script;
+      },
+    ],
     ["the cluster has one broker", () => Object.assign(changedBy("app"), { brokerCount: 1 })],
   ])("is none if %s", async ([, scriptOf]) => {
     expect(outcomeOf(await scriptOf().audit())).toBe("passed");
@@ -135,24 +153,37 @@ describe("a partition that kafkajs may have skipped", () => {
       earlyCommitCount: 0,
     });
     expect(outcomeOf(await script.audit())).toBe("passed");
+    expect(outcomeOf(await script.audit({ topics: ["orders"] }))).toBe("passed");
     expect(outcomeOf(await started().audit({}, written()))).toBe("passed");
+  });
+
+  test("is a doubt again if a leader changes under the writes after the traffic", async () => {
+    const script = written();
+    script.traffics.push({
+      timeMs: script.wait(10),
+      topic: "orders",
+      sinkTopic: "orders",
+      earlyCommitCount: 0,
+    });
+    script.sendUnique(1, { clientId: "kafkajs" });
+    expect(outcomeOf(await script.audit())).toBe("passed");
+    script.elect(3);
+    expect(outcomeOf(await script.audit())).toBe("inconclusive kafkajs-skips-partition");
   });
 });
 
 describe("request faults and disk faults", () => {
-  const fault = (hits: number, rule = {}, timeMs = 2_000) =>
-    ({ id: 1, kind: "request", rule, hits, timeMs }) as const;
+  const fault = (hits: number, endMs?: number) =>
+    ({ id: 1, kind: "request", rule: {}, hits, endMs }) as const;
   const DOUBT = "inconclusive faults-without-hit";
 
   test.for([
     ["there is none", [], undefined, "passed"],
-    ["none has hit", [fault(0), fault(0, { topic: "invoices" })], undefined, DOUBT],
+    ["none has hit", [fault(0), fault(0, 0)], undefined, DOUBT],
     ["one has hit", [fault(0), fault(1)], undefined, "passed"],
-    ["none has hit the named topic", [fault(0, { topic: "orders" })], ["orders"], DOUBT],
-    ["only an earlier test's has hit", [fault(1, {}, 0), fault(0)], ["orders"], DOUBT],
-    ["an earlier test's has not hit", [fault(0, {}, 0)], ["orders"], "passed"],
-    ["another topic's has not hit", [fault(0, { topic: "invoices" })], ["orders"], "passed"],
-    ["some group's has not hit", [fault(0, { group: "billing" })], ["orders"], "passed"],
+    ["none has hit the named topic", [fault(0, 2_000)], ["orders"], DOUBT],
+    ["only an earlier test's has hit", [fault(1, 0), fault(0)], ["orders"], DOUBT],
+    ["an earlier test's has not hit", [fault(0, 0)], ["orders"], "passed"],
   ] as const)("if %s", async ([, testFaults, topics, outcome]) => {
     const script = new Script();
     script.send(["a"]);

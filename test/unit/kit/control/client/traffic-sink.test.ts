@@ -134,6 +134,13 @@ describe("the number of rows for each send", () => {
       ],
     ],
     [
+      "a long name with a digit",
+      (id) => [
+        { id, type: "account_debited_v1" },
+        { id, type: "account_credited_v1" },
+      ],
+    ],
+    [
       "a sign",
       (id, at) => [
         { id, sum: 100 + at },
@@ -154,9 +161,14 @@ describe("the number of rows for each send", () => {
     );
   });
 
-  test("is that of the first and the last ids, however their rows differ", async () => {
-    const { traffic, ids } = await consume((id, at) => (at === 15 ? [{ id }] : [{ id }, { id }]));
-    expect((await settled(traffic.stop(SHORT))).lost).toEqual([ids[15]]);
+  test("is in doubt if the first and the last ids have more rows than another, with keys of their own", async () => {
+    const { traffic } = await consume((id, at) => (at === 15 ? [{ id }] : [{ id }, { id }]));
+    await expect(settled(traffic.stop(SHORT))).rejects.toMatchObject(
+      failure(
+        "INVALID_ARGUMENT",
+        "2 different rows in the sink and others only 1. Pass recordsPerSend",
+      ),
+    );
   });
 
   test.for<[string, (at: number) => boolean]>([
@@ -370,6 +382,7 @@ describe("a sink that cannot be compared", () => {
 function auditsOf(result: AuditReport | Error = auditReport(), topics = ["orders"]) {
   return {
     audits: {
+      begin: () => Promise.resolve({ startMs: 0, faultIds: [] }),
       record: vi.fn(() => Promise.resolve()),
       run: () => (result instanceof Error ? Promise.reject(result) : Promise.resolve(result)),
       listTopics: () => Promise.resolve(topics),

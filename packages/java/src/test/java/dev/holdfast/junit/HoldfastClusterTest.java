@@ -112,23 +112,6 @@ class HoldfastClusterTest {
   }
 
   @Test
-  void weakAcksPassOnlyIfTheyAreAllowed() throws Exception {
-    CLUSTER.createTopic("app.metrics", 1, List.of(1, 2, 3), Map.of());
-    Map<String, Object> config =
-        Map.of("bootstrap.servers", CLUSTER.getBootstrapServers(), "acks", "1");
-    var serializer = new StringSerializer();
-    try (var producer = new KafkaProducer<>(config, serializer, serializer)) {
-      producer.send(new ProducerRecord<>("app.metrics", "one")).get();
-    }
-    AuditOptions options = AuditOptions.defaults().withTopics("app.metrics");
-    assertEquals(Verdict.INCONCLUSIVE, CLUSTER.audit(options).verdict());
-    Audit audit = CLUSTER.audit(options.allowing("acks-below-all"));
-    assertEquals(
-        "holdfast: Allowed, and not tested: acks-below-all:app.metrics.",
-        stderrOf(audit::assertPassed).lines().findFirst().orElseThrow());
-  }
-
-  @Test
   void killingTheLeaderElectsAnother() {
     int leader = CLUSTER.findNode(leaderOf("orders", 0));
     int follower = leader % 3 + 1;
@@ -192,6 +175,23 @@ class HoldfastClusterTest {
     void anInconclusiveAuditIsNoPass() {
       assertEquals(Verdict.INCONCLUSIVE, own.audit(AuditOptions.defaults()).verdict());
       assertFails("INCONCLUSIVE", own::assertNoDataLoss);
+    }
+
+    @Test
+    void weakAcksPassOnlyIfTheyAreAllowed() throws Exception {
+      own.createTopic("app.metrics", 1, Map.of());
+      Map<String, Object> config =
+          Map.of("bootstrap.servers", own.getBootstrapServers(), "acks", "1");
+      var serializer = new StringSerializer();
+      try (var producer = new KafkaProducer<>(config, serializer, serializer)) {
+        producer.send(new ProducerRecord<>("app.metrics", "one")).get();
+      }
+      AuditOptions options = AuditOptions.defaults();
+      assertEquals(Verdict.INCONCLUSIVE, own.audit(options).verdict());
+      Audit audit = own.audit(options.allowing("acks-below-all"));
+      assertEquals(
+          "holdfast: Allowed, and not tested: acks-below-all:app.metrics.",
+          stderrOf(audit::assertPassed));
     }
 
     @Test
