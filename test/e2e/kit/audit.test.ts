@@ -72,7 +72,8 @@ test("finds no loss while traffic continues, a node is down, or records are unco
   const leader = await cluster.leaderOf("orders", 0, WAIT);
   await cluster.node(leader.id === 2 ? 3 : 2).kill();
   await sendNext("orders", 1);
-  expect(await cluster.audit(WAIT)).toMatchObject({ ok: true, totals: { acknowledged: count } });
+  const report = await cluster.audit({ ...WAIT, allow: ["acks-below-all"] });
+  expect(report).toMatchObject({ ok: true, totals: { acknowledged: count } });
 
   // Below min.insync.replicas, the high watermark does not advance.
   await sendNext("strict", 1);

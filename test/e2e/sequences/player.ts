@@ -186,7 +186,10 @@ export class Player {
     const canRead =
       this.model.obstacleToLeader() === null &&
       topics.every((topic) => topic.isGone || this.model.obstacleToCommit(topic) === null);
-    const { verdict, findings, doubts } = await this.#kit.audit(canRead ? {} : SHORT_WAIT);
+    const { verdict, findings, doubts } = await this.#kit.audit({
+      ...(!canRead && SHORT_WAIT),
+      allow: ["acks-below-all"],
+    });
 
     const fates = writes.filter(({ isAcknowledged }) => isAcknowledged).map(({ fate }) => fate);
     const isLoss = fates.includes("lost");

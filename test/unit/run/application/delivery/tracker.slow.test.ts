@@ -294,7 +294,7 @@ describe("the form of an output", () => {
     return [outputs.join("\n"), late.replaceAll("ID", "k2")];
   }
 
-  /** Like `gapsOf`, for a file that is written anew as one JSON array. */
+  /** Like `gapsOf`, for a file that is rewritten as one JSON array. */
   async function gapsOfRows(kind: string, early: string[], late: string[]) {
     const write = (states: string[]) =>
       writeFileSync(path, JSON.stringify(states.map((state, at) => ({ id: `k${at}`, state }))));
