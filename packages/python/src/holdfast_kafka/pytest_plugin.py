@@ -18,7 +18,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """Shows what the audits have assumed or allowed, as pytest hides the output of a test that passes."""
+    """Shows what the audits have assumed or allowed. pytest hides a passing test's output."""
     reports = terminalreporter.getreports("passed")
     for line in dict.fromkeys(line for each in reports for line in each.capstdout.splitlines()):
         if line.startswith("holdfast: "):
