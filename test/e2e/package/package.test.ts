@@ -238,9 +238,9 @@ describe("the library", () => {
 
   test.each([
     ["vitest", ["run", "--globals"]],
-    ["jest", ["--config", "{}"]],
+    ["jest", []],
   ])("fails a test of %s that does not await the matcher", async (runner, args) => {
-    const { stderr } = await project.run("npx", ["--no", runner, ...args], {
+    const { stderr } = await project.run("npx", ["--no", "--", runner, ...args], {
       folder: "not-awaited",
     });
     expect(stderr).toContain("The test has ended before toHaveNoDataLoss() had its result");
