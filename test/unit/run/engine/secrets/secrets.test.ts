@@ -1,7 +1,13 @@
 import { expect, test } from "vitest";
+import { describeRisk } from "../../../../../src/audit/report/findings/risks.ts";
+import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import { propertiesText } from "../../../../../src/kit/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../../src/run/engine/trial/output-recorder.ts";
-import { redactFact, redacting } from "../../../../../src/run/engine/secrets/redacted.ts";
+import {
+  redactFact,
+  redacting,
+  redactReport,
+} from "../../../../../src/run/engine/secrets/redacted.ts";
 import { Redactor } from "../../../../../src/run/engine/secrets/secrets.ts";
 import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import type { TimelineWriter } from "../../../../../src/timeline/writer.ts";
@@ -129,6 +135,21 @@ test("no text of the timeline keeps a secret", () => {
   recordLine({ timeMs: 0, process: "application", stream: "stderr", text });
   expect(JSON.stringify(facts)).not.toContain("hunter22");
   expect(facts).toHaveLength(6);
+});
+
+test("hides a secret in each place where a report names the subject of a risk", () => {
+  const risk = describeRisk({ code: "single-replica", subjects: ["replies-hunter22"] });
+  const report: Partial<AuditReport> = {
+    findings: [],
+    warnings: [],
+    doubts: [risk],
+    risks: [risk],
+    allowed: ["min-isr-1:replies-hunter22"],
+  };
+  const redacted = redactReport(report as AuditReport, redact);
+  expect(JSON.stringify(redacted)).not.toContain("hunter22");
+  expect(redacted.doubts[0]?.remedy).toContain("single-replica:replies-[hidden]");
+  expect(redacted.allowed).toEqual(["min-isr-1:replies-[hidden]"]);
 });
 
 test("hides a password in each spelling", () => {
