@@ -26,7 +26,7 @@ interface Passed {
 export class EarlyCommits implements OutputView {
   hasCommittedEarly = false;
   clearedMs = -Infinity;
-  /** The inputs that a commit has passed before their output while no fault could delay that, or its reading. */
+  /** The inputs that were committed before their output was in the sink, at a time when no fault could explain the delay. */
   readonly passedWithoutFault = new Set<number>();
   readonly #deliveries: Deliveries;
   readonly #traffic: ObservedTraffic;
