@@ -131,6 +131,9 @@ export async function observeCluster(options: ObserveOptions): Promise<ObservedC
  * Findings, and a command or scenario that fails, are in the report, whose `ok` is then false. It rejects
  * with {@link ClusterError} if an option is invalid or the cluster fails. No process outlives it.
  *
+ * Its errors, its risks and the message of `toHaveNoDataLoss()` name these options. The texts inside the report are those
+ * of report.json, which name the flags of `holdfast run`.
+ *
  * @example
  * const report = await run({ command: ["node", "producer.js"], faults: ["leader-crash"] });
  * expect(report).toHaveNoDataLoss();
@@ -138,7 +141,7 @@ export async function observeCluster(options: ObserveOptions): Promise<ObservedC
 export async function run(options: RunOptions): Promise<RunReport> {
   // Imported lazily, so that a test that only starts a cluster never loads the runner.
   const runner = await import("./run/engine/run.ts");
-  return runner.runPrintingRisks(options);
+  return runner.runInTest(options);
 }
 
 /**

@@ -1,13 +1,16 @@
 import type { AuditOptions } from "../audit/checks/results/types.ts";
 import type { WaitOptions } from "../kit/control/api/types.ts";
 import type { Traffic, TrafficEvidence } from "../kit/control/client/traffic.ts";
+import type { Report } from "../audit/report/model/reporter.ts";
 import type { AuditReport } from "../audit/report/model/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../audit/report/findings/assumptions.ts";
-import { formatSummary } from "../audit/report/summary/summary.ts";
+import { formatWhole } from "../audit/report/summary/layout.ts";
+import { formatSummary, summaryOf } from "../audit/report/summary/summary.ts";
 import { formatCount } from "../audit/report/text/grammar.ts";
 import { printableLines } from "../audit/report/text/printable.ts";
 import { groupFindings } from "../audit/report/summary/verdict.ts";
 import { describeAllowed } from "../audit/report/findings/risks.ts";
+import { lineInLibraryTerms } from "../run/engine/option-table/library-terms.ts";
 import { type MatcherContext, tiedToTest } from "./pending-matcher.ts";
 import { describeFailure } from "./traffic-failure.ts";
 
@@ -96,11 +99,17 @@ function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
     );
     printOnce([...found, ...caveatsOf(report)]);
   }
-  if (!isNegated) return { pass: report.ok, message: () => formatSummary(report) };
+  if (!isNegated) return { pass: report.ok, message: () => messageOf(report) };
   return {
     pass: report.verdict !== "failed",
-    message: () => `Expected the audit to find an error.\n\n${formatSummary(report)}`,
+    message: () => `Expected the audit to find an error.\n\n${messageOf(report)}`,
   };
+}
+
+/** Returns the summary of a report. That of a run names the options of `run()`, and not the flags of `holdfast run`. */
+function messageOf(report: Report): string {
+  const isRun = report.run !== undefined && report.exploration === undefined;
+  return isRun ? formatWhole(summaryOf(report), false, lineInLibraryTerms) : formatSummary(report);
 }
 
 async function resultOfTraffic(

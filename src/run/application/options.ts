@@ -9,6 +9,11 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
    * One of this, `processes` and `compose` is required.
    */
   readonly command?: readonly string[] | undefined;
+  /**
+   * The directory in which all commands run, and at which the relative paths of the other options start, such as
+   * `import.meta.dirname`. Default: the working directory of this process.
+   */
+  readonly cwd?: string | undefined;
   /** The number of copies of `command`, each with `HOLDFAST_INSTANCE` from 1 on. Implies `service`. Default: 1. */
   readonly instances?: number | undefined;
   /** The processes of an application that has several, by name. Implies `service`. */

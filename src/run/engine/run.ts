@@ -1,3 +1,5 @@
+import { resolve } from "node:path";
+import { ClusterError } from "../../client/errors.ts";
 import { checkSchemaFiles } from "../application/delivery/spec.ts";
 import type { CodedDoubt } from "../../audit/checks/findings/doubt.ts";
 import { RunViews } from "../../audit/checks/trial/views.ts";
@@ -12,6 +14,7 @@ import {
   requestedStepsOf,
   type RunConfig,
 } from "./config/config.ts";
+import { adviceInLibraryTerms, inLibraryTerms } from "./option-table/library-terms.ts";
 import type { RunOptions } from "./options/options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./saved/replay.ts";
 import { reportDirectoryOf, withReportDirectory } from "./saved/report-directory.ts";
@@ -32,19 +35,38 @@ export function run(options: RunOptions): Promise<RunReport> {
   return replayRun(options, undefined);
 }
 
-/** Like `run`, for a test, whose runner shows the report only in the end. */
-export function runPrintingRisks(options: RunOptions): Promise<RunReport> {
+/**
+ * Like `run`, for a test. It prints the risks, because a runner shows the report only in the end, and its errors name options
+ * instead of flags.
+ */
+export async function runInTest(options: RunOptions): Promise<RunReport> {
   checkOptions("run", options);
   const printed = new Set<string>();
   const reporter: Reporter = {
     onRun: () => reporter,
     onRisk({ reason, remedy }) {
-      const line = printableLines(`holdfast: This run cannot pass: ${reason} ${remedy}`);
+      const text = `${inLibraryTerms(reason)} ${adviceInLibraryTerms(remedy)}`;
+      const line = printableLines(`holdfast: This run cannot pass: ${text}`);
       if (!printed.has(line)) process.stderr.write(`${line}\n`);
       printed.add(line);
     },
   };
-  return run({ ...options, reporters: options.reporters ?? [reporter] });
+  try {
+    return await run({ ...withAbsolutePaths(options), reporters: options.reporters ?? [reporter] });
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
+    throw new ClusterError(error.code, inLibraryTerms(error.message), { cause: error.cause });
+  }
+}
+
+/** Resolves the paths of Holdfast's own files. Those of the application stay relative to `cwd`, so that a saved run can move. */
+function withAbsolutePaths(options: RunOptions): RunOptions {
+  const { cwd } = options;
+  if (cwd === undefined) return options;
+  const paths = (["report", "plan", "dataDir", "kafkaHome"] as const).flatMap((name) =>
+    typeof options[name] === "string" ? [[name, resolve(cwd, options[name])] as const] : [],
+  );
+  return { ...options, ...Object.fromEntries(paths) };
 }
 
 /** Like `run`. With `replay`, the report compares the result with that of a saved run. */

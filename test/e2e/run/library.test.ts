@@ -1,13 +1,14 @@
-import { readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { readdirSync, writeFileSync } from "node:fs";
+import { join, relative, resolve } from "node:path";
 import { describe, expect } from "vitest";
 import { withoutNodeWarnings } from "../../../src/audit/checks/processes/node-warnings.ts";
 import { breakdownsIn } from "../../../src/audit/report/summary/verdict.ts";
 import type { Reporter } from "../../../src/audit/report/model/reporter.ts";
 import type { Scenario } from "../../../src/faults/model/types.ts";
+import { readSavedRun } from "../../../src/run/engine/saved/saved-run.ts";
 import { ClusterError, type RunOptions } from "../../../src/index.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
-import { PRODUCER_WORDS, run, test } from "./support.ts";
+import { PIPELINE_WORDS, PRODUCER_WORDS, run, test } from "./support.ts";
 
 const ONE_NODE = { nodes: 1, topics: { orders: {} } } satisfies Partial<RunOptions>;
 const WRITER = [...PRODUCER_WORDS, "--count", "3"];
@@ -20,6 +21,37 @@ describe.concurrent("run()", () => {
     const result = await new CliProcess(WRITER.join(" "), { folder, program }).exited;
     expect(result).toEqual({ code: 0, stdout: "duplicated; 0 signal handlers", stderr: "" });
     expect(readdirSync(folder)).toEqual([]);
+  });
+
+  test("runs each command in cwd, and starts each relative path there", async ({ folder }) => {
+    writeFileSync(join(folder, "plan.json"), JSON.stringify({ version: 1, steps: [] }));
+    writeFileSync(join(folder, "copy"), "#!/bin/sh\nexec tail -n +1 -F in.txt >>out.txt", {
+      mode: 0o755,
+    });
+    const report = await run({
+      nodes: 1,
+      cwd: folder,
+      processes: {
+        copy: { command: ["./copy"], ready: "exec:touch ready" },
+        pipeline: { command: PIPELINE_WORDS },
+      },
+      topics: { orders: {} },
+      reset: "touch reset",
+      setup: [{ command: "touch setup" }],
+      feed: "file:in.txt",
+      expect: ["file:out.txt", "exec:cat out.txt"],
+      check: "touch check",
+      plan: "plan.json",
+      dataDir: "data",
+      report: "report",
+    });
+
+    expect(report.totals.accepted).toBeGreaterThan(0);
+    expect(report.findings).toEqual([]);
+    expect(readdirSync(folder)).toEqual(
+      expect.arrayContaining(["check", "data", "in.txt", "out.txt", "ready", "reset", "setup"]),
+    );
+    expect(readSavedRun(join(folder, "report")).options.cwd).toBe(relative(".", folder));
   });
 
   test("does not pass a command that ignores the failure of its last write", async () => {

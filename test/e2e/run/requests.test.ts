@@ -41,5 +41,5 @@ test.concurrent.for([
 test("serial ids without a location are a usage error", async ({ folder }) => {
   const running = runShop(folder, 0);
   await expect(running).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
-  await expect(running).rejects.toThrow("id-at: /orderId");
+  await expect(running).rejects.toThrow('idAt: ["/orderId"]');
 });

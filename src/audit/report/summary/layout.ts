@@ -54,7 +54,11 @@ export type Pointer = readonly [label: string, value: string];
 const BLANK: Line = { text: "" };
 
 /** Formats the verdict, and then every entry in full. The verdict is one line, because it may become a heading. */
-export function formatWhole(summary: Summary, hasColor = false): string {
+export function formatWhole(
+  summary: Summary,
+  hasColor = false,
+  reword = (line: Line) => line,
+): string {
   const { conclusion } = summary;
   const verdict = { text: verdictOf(conclusion), style: conclusion.verdict };
   const lines = [
@@ -62,7 +66,7 @@ export function formatWhole(summary: Summary, hasColor = false): string {
     ...summary.reasons.flatMap(spaced),
     ...spaced(summary.warnings.flatMap(({ whole }) => whole)),
   ];
-  return formatLines(lines.slice(0, -1), hasColor);
+  return formatLines(lines.slice(0, -1).map(reword), hasColor);
 }
 
 /**

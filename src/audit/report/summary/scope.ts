@@ -49,7 +49,7 @@ export function describeDetails(report: Report): string[] {
     ...(hasPassed ? [...describeOutages(report.timeline), ...describeUnplayed(report)] : []),
     ...describeSkippedSteps(report),
     sinksWithoutPattern.length > 0 &&
-      `Counted as an output: anything with the id and the usual words in ${list(sinksWithoutPattern)}. To be stricter, set id-at.`,
+      `Counted as an output: anything with the id and the usual words in ${list(sinksWithoutPattern)}. To be stricter, set --id-at.`,
     ...outputsPerInput.map(
       ({ sink, count }) =>
         `Outputs per input in ${sink}: ${count}, as in the baseline (see --outputs-per-input).`,

@@ -55,10 +55,12 @@ export async function docker(
   {
     signal,
     env = {},
+    cwd,
     includesStderr = false,
   }: {
     signal?: AbortSignal | undefined;
     env?: Environment | undefined;
+    cwd?: string | undefined;
     includesStderr?: boolean;
   } = {},
 ): Promise<string> {
@@ -68,6 +70,7 @@ export async function docker(
   const execution = new ProcessExecution({
     command: ["docker", ...args],
     env,
+    cwd,
     stdin: "ignore",
     onText: (text, stream) => (output[includesStderr ? "stdout" : stream] += text),
   });

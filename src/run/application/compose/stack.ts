@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { chmod, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import type { DependencyDescription, Obstacle } from "../../../timeline/run-events.ts";
 import { type Address, addressText, parseAddress } from "../../../base/address.ts";
 import { must } from "../../../base/assert.ts";
@@ -115,14 +115,14 @@ export class ComposeStack implements Deployment {
   /** Reads the Compose files, and creates nothing. Rejects with INVALID_ARGUMENT if the project cannot be run. */
   static async load(config: StackConfig): Promise<ComposeStack> {
     const { application, signal } = config;
-    const { processes } = application;
+    const { processes, cwd = "." } = application;
     const env = variablesOfFiles(config);
     const { files, roles, instances } = must(
       application.compose,
       "the application has a Compose project",
     );
     const name = `holdfast-${randomBytes(6).toString("hex")}`;
-    const original = await readProject(files, name, { env, signal });
+    const original = await readProject(files, name, { env, cwd, signal });
     const replicationFactor = Math.min(MAX_REPLICATION_FACTOR, config.situation.brokerCount);
     const plan = planOf(original, {
       name,
@@ -570,9 +570,10 @@ function variablesOfFiles({ application: { env }, dependencies }: StackConfig): 
 async function readProject(
   files: readonly string[],
   name: string,
-  { env, signal }: { readonly env: Environment; readonly signal: AbortSignal },
+  options: { readonly env: Environment; readonly cwd: string; readonly signal: AbortSignal },
 ): Promise<Project> {
-  const missing = files.find((file) => !existsSync(file));
+  const { cwd, signal } = options;
+  const missing = files.find((file) => !existsSync(resolve(cwd, file)));
   if (missing !== undefined) {
     const message = `The Compose file ${missing} does not exist. Correct --compose.`;
     throw new ClusterError("INVALID_ARGUMENT", message);
@@ -583,7 +584,7 @@ async function readProject(
   );
   const sources = files.flatMap((file) => ["-f", file]);
   const json = await explaining(
-    docker(["compose", "-p", name, ...sources, "config", "--format", "json"], { env, signal }),
+    docker(["compose", "-p", name, ...sources, "config", "--format", "json"], options),
     (reason) => `Compose cannot read ${files.join(" with ")} (${reason}). Correct the file.`,
   );
   return parse("docker compose config", projectSchema, JSON.parse(json));

@@ -37,8 +37,8 @@ export const ACCEPTED_IN_STDOUT: EndpointKind<AcceptedSpec> = {
 
 export const ACCEPTED_IN_FILE: EndpointKind<AcceptedSpec> = {
   ...FILE,
-  parse(argument) {
-    const endpoint = parseFile(argument);
+  parse(argument, cwd) {
+    const endpoint = parseFile(argument, cwd);
     return { ...endpoint, open: (accept) => new AcceptedFile(endpoint.path, accept) };
   },
 };

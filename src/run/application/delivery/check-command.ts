@@ -10,9 +10,8 @@ import { commandWithSaved, type SavedValues } from "./common/request-step.ts";
 const TIMEOUT_MS = 60_000;
 const MAX_LINE_COUNT = 5;
 
-export interface CheckCommandOptions {
+export interface CheckCommandOptions extends Pick<EndpointContext, "env" | "cwd"> {
   readonly command: string;
-  readonly env: EndpointContext["env"];
   readonly saved?: SavedValues | undefined;
   readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
   readonly deliveries: Deliveries;
@@ -50,11 +49,11 @@ export class CheckCommand {
 
   /** Runs it once, and records the result unless `signal` has cut it short. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
-    const { command, env, saved = {}, timeline, sent } = this.#options;
+    const { command, env, cwd, saved = {}, timeline, sent } = this.#options;
     const span = { startMs: timeline.nowMs(), endMs: Infinity };
     this.#spans.push(span);
     const stdin = sent().map((each) => JSON.stringify(this.#lineOf(each)));
-    const options = { env, stdin, timeoutMs: TIMEOUT_MS, signal };
+    const options = { env, cwd, stdin, timeoutMs: TIMEOUT_MS, signal };
     const { code, status, tail } = await runShell(commandWithSaved(command, saved), options);
     span.endMs = timeline.nowMs();
     if (signal.aborted) return;

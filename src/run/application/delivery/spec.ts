@@ -111,14 +111,16 @@ export interface DeliverySpec {
   })[];
 }
 
+/** The options of a run that bear on its input and output. */
+interface Options extends DeliveryOptions {
+  readonly cwd?: string | undefined;
+  readonly dependencies?: readonly (string | DependencyOptions)[] | undefined;
+  readonly setup?: readonly Pick<RequestStep, "save">[] | undefined;
+}
+
 /** Parses the options that describe input and output. Throws ClusterError INVALID_ARGUMENT. */
-export function deliverySpecOf(
-  options: DeliveryOptions & {
-    readonly dependencies?: readonly (string | DependencyOptions)[] | undefined;
-    readonly setup?: readonly Pick<RequestStep, "save">[] | undefined;
-  },
-): DeliverySpec {
-  const { value = `{"id":${ID}}`, headers = {}, rate = null, accepted, guarantee } = options;
+export function deliverySpecOf(options: Options): DeliverySpec {
+  const { value = `{"id":${ID}}`, headers = {}, rate = null, accepted, guarantee, cwd } = options;
   // Inputs that each have their own key have no order.
   const key = options.key ?? (guarantee?.includes("ordered") ? null : ID);
   const fill = (text: string): string => withAddresses(text, options.dependencies);
@@ -128,7 +130,7 @@ export function deliverySpecOf(
       : fill(sink);
   const sinksOf = (option: string, names: readonly string[] = [], isAlternative = false) =>
     names.map((name) => ({
-      ...endpointOf(option, name, SINKS, fillSink(name)),
+      ...endpointOf(option, name, SINKS, cwd, fillSink(name)),
       isAlternative,
       needsSetup: savedNamesOf(options.setup).some((each) => namesIn(name, [each]).includes(each)),
     }));
@@ -140,7 +142,7 @@ export function deliverySpecOf(
     schemas: schemasOf(feed, options),
     rate,
     acceptedBody: acceptedBodyOf(feed, options),
-    accepted: accepted === undefined ? null : endpointOf("--accepted", accepted, ACCEPTED),
+    accepted: accepted === undefined ? null : endpointOf("--accepted", accepted, ACCEPTED, cwd),
     check: options.check === undefined ? null : filledScript(options.check, fill),
     sinks: [
       ...sinksOf("--expect", options.expect),
@@ -174,9 +176,9 @@ export function checkSchemaFiles({ templates, schemas }: DeliverySpec): Promise<
   return new Inputs(templates, schemas).load();
 }
 
-function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | null {
+function feedSpecOf({ feed, cwd }: Options): FeedSpec | null {
   if (feed === undefined) return null;
-  if (typeof feed === "string") return endpointOf("--feed", feed, FEEDS);
+  if (typeof feed === "string") return endpointOf("--feed", feed, FEEDS, cwd);
   try {
     return requestFeedOf(feed);
   } catch (error) {
@@ -235,6 +237,7 @@ function endpointOf<Parsed extends Endpoint>(
   option: string,
   name: string,
   kinds: readonly EndpointKind<Parsed>[],
+  cwd: string | undefined,
   text = name,
 ): Omit<Parsed, "name"> & { readonly name: string } {
   const kind = kinds.find(({ prefix }) => prefix.test(text));
@@ -247,16 +250,16 @@ function endpointOf<Parsed extends Endpoint>(
   try {
     const argument = text.replace(kind.prefix, "");
     if (argument.trim() === "") fail(`Use ${kind.form}`);
-    return { ...kind.parse(argument), name };
+    return { ...kind.parse(argument, cwd), name };
   } catch (error) {
     return fail(`Invalid ${option} "${name}". ${messageOf(error)}.`);
   }
 }
 
-function schemasOf(feed: FeedSpec | null, options: DeliveryOptions): Schemas {
+function schemasOf(feed: FeedSpec | null, options: Options): Schemas {
   const fileOf = (flag: string, text: string | undefined): SchemaFile | undefined => {
     try {
-      return text === undefined ? undefined : parseSchemaFile(flag, text);
+      return text === undefined ? undefined : parseSchemaFile(flag, text, options.cwd);
     } catch (error) {
       return fail(`Invalid ${flag} "${String(text)}". ${messageOf(error)}.`);
     }
@@ -352,10 +355,10 @@ function checkKinds(spec: DeliverySpec): void {
   for (const { shortName: name, idAt: kinds, outputsPerInput } of spec.sinks) {
     const count = locationsOf(kinds).length;
     if (count === 0)
-      fail(`id-at names no kind of output for ${name}. Add one, or give a location.`);
+      fail(`--id-at names no kind of output for ${name}. Add one, or give a location.`);
     if (typeof kinds === "object" && (outputsPerInput ?? count) !== count)
       fail(
-        `id-at requires one output of each kind in ${name}, but --outputs-per-input is ${String(outputsPerInput)}. Set it to ${count}, or remove it.`,
+        `--id-at requires one output of each kind in ${name}, but --outputs-per-input is ${String(outputsPerInput)}. Set it to ${count}, or remove it.`,
       );
   }
 }

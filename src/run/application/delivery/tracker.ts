@@ -337,7 +337,7 @@ export class DeliveryTracker {
   }
 
   #checkOf(command: string): CheckCommand {
-    const { timeline, schemaRegistryUrl, checkContext, saved } = this.#dependencies;
+    const { timeline, schemaRegistryUrl, checkContext, cwd, saved } = this.#dependencies;
     const { brokers = "", env = {} } = checkContext ?? {};
     const hasKeys = this.#spec.feed?.carries === "record";
     const keyOf = (id: string): string | null =>
@@ -357,6 +357,7 @@ export class DeliveryTracker {
         withPlaceholder(withBrokers(text, brokers), "schema-registry", schemaRegistryUrl),
       ),
       env,
+      cwd,
       saved,
       timeline,
       deliveries: this.deliveries,

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { resolve as resolvePath } from "node:path";
 import { finished } from "node:stream/promises";
 import { delay, SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
@@ -21,6 +22,8 @@ export interface ProcessExecutionOptions extends ExecutionOptions {
   readonly command: readonly string[];
   /** Variables to add to this process's environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Default: the working directory of this process. */
+  readonly cwd?: string | undefined;
   /**
    * Whether a daemon that the command starts belongs to it, as in a container. By default it runs on, because others
    * may share it, as with a database or the control master of ssh.
@@ -113,13 +116,14 @@ export class ProcessExecution implements Execution {
   }
 
   #spawn(): Promise<Outcome> {
-    const { command, env, stdin, onText, onLine } = this.#options;
+    const { command, env, cwd, stdin, onText, onLine } = this.#options;
     const [program = "", ...args] = command;
     return new Promise((resolve, reject) => {
       const child = spawn(program, args, {
         stdio: [stdin, "pipe", "pipe"],
         detached: true,
-        env: { ...process.env, ...env, ...this.#tree.env },
+        cwd,
+        env: { ...process.env, ...(cwd && { PWD: resolvePath(cwd) }), ...env, ...this.#tree.env },
       });
       child.once("error", reject).once("exit", (code, signal) => resolve(signal ?? code ?? 1));
       this.#child = child;

@@ -12,7 +12,7 @@ const MAX_TAIL_LENGTH = 1_000;
 /** The end of a stream that is searched for something other than Node's warnings. */
 const MAX_SEARCHED_LENGTH = 16_000;
 
-export interface ShellOptions extends Pick<ProcessExecutionOptions, "env"> {
+export interface ShellOptions extends Pick<ProcessExecutionOptions, "env" | "cwd"> {
   /** The lines of its input, which it need not read. */
   readonly stdin?: readonly string[];
   /** Whether `failure` must not quote stdout. */

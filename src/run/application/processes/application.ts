@@ -139,6 +139,7 @@ export class Application {
     const { command, env } = routes?.direct(program) ?? program;
     const { failure } = await runShell(String(command.at(-1)), {
       env,
+      cwd: application.cwd,
       timeoutMs: this.#dependencies.startTimeoutMs,
       signal,
     });

@@ -220,7 +220,7 @@ export class Instance {
   }
 
   async #probe(signal: AbortSignal): Promise<string | null> {
-    const { ready, env } = this.spec;
+    const { ready, env, cwd } = this.spec;
     if (ready === null) return null;
     if (ready.kind === "probe") return ready.probe();
     if (ready.kind === "http") return probeHttp(ready.url, signal);
@@ -228,7 +228,7 @@ export class Instance {
     if (ready.kind === "stdout")
       return this.#hasReadyLine ? null : `no line of its output matches ${String(ready.pattern)}`;
     const timeoutMs = READY_COMMAND_TIMEOUT_MS;
-    const { failure } = await runShell(ready.command, { env, timeoutMs, signal });
+    const { failure } = await runShell(ready.command, { env, cwd, timeoutMs, signal });
     return failure === null ? null : `its readiness command ${failure}`;
   }
 }

@@ -38,8 +38,9 @@ export interface SetupContext {
   readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
   readonly saved: Saved;
   readonly brokers: string;
-  /** The variables of a command. */
+  /** The variables and the directory of a command. */
   readonly env: Environment;
+  readonly cwd?: string | undefined;
   readonly routes: Routes;
   /** The time limit of each step, with its retries. */
   readonly timeoutMs: number;
@@ -120,6 +121,7 @@ export class Setup {
     const isStdoutSecret = step.save !== undefined;
     const { stdout, failure, code } = await runShell(command, {
       env,
+      cwd: this.#context.cwd,
       isStdoutSecret,
       timeoutMs,
       signal,

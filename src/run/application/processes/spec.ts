@@ -36,6 +36,8 @@ export interface ApplicationSpec {
   readonly compose: ComposeSpec | null;
   /** The variables of all processes, and of the commands of `reset`, `setup`, `check` and the sinks. */
   readonly env: Environment;
+  /** The directory of all those. Default: the working directory. */
+  readonly cwd?: string | undefined;
   /** Whether the application runs until it is stopped, and may be restarted. */
   readonly isService: boolean;
   /** Whether a command that has ended is run again. */
@@ -74,8 +76,9 @@ export interface InstanceSpec {
   /** Such as "application" or, if its process has several instances, "worker#2". */
   readonly name: string;
   readonly launch: (options: ExecutionOptions) => Execution;
-  /** The variables of its readiness command. */
+  /** The variables and the directory of its readiness command. */
   readonly env: Environment;
+  readonly cwd?: string | undefined;
   readonly ready: Readiness | null;
   readonly isDriver: boolean;
   /** Whether it may turn out to be a job: it is not restarted if it succeeds before the first fault. */
@@ -146,6 +149,7 @@ export function applicationSpecOf(
     processes,
     compose: files === undefined ? null : { files, roles, instances },
     env,
+    cwd: options.cwd,
     isService: isService(options),
     repeats: options.repeat === true,
     reset,
@@ -192,7 +196,8 @@ export function instancesOf(
   own: Environment,
   routes?: Routes,
 ): InstanceSpec[] {
-  return application.processes.flatMap(({ name, isDriver, instances }) =>
+  const { processes, cwd } = application;
+  return processes.flatMap(({ name, isDriver, instances }) =>
     instances.map(({ command, env, ready }, index): InstanceSpec => {
       const program = {
         command: filledArguments(command, (text) => withBrokers(text, brokers)),
@@ -206,8 +211,10 @@ export function instancesOf(
       const routed = (): Program => (isDriver ? direct() : (routes?.relayed(program) ?? program));
       return {
         name: instanceNameOf(name, index, instances.length),
-        launch: (streams) => new ProcessExecution({ ...routed(), ...streams, ownsDaemons: true }),
+        launch: (streams) =>
+          new ProcessExecution({ ...routed(), ...streams, cwd, ownsDaemons: true }),
         env: direct().env,
+        cwd,
         ready,
         isDriver,
       };

@@ -43,6 +43,7 @@ const excluded = (remedy: string) =>
 const schema = z.looseObject({
   ...schemasOf(EXPLORE_OPTIONS),
   report: EXPLORE_OPTIONS.report.type.schema(SCHEMA_KIT),
+  cwd: excluded("Start it in that directory instead"),
   plan: excluded("Pass it to run instead"),
   lastFailed: excluded("Replay one of its failures instead"),
   durationMs: excluded("Use budgetMs instead"),

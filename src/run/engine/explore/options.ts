@@ -3,7 +3,7 @@ import type { RunOptions } from "../options/options.ts";
 /** The options of {@link explore}: those of a run that describe the application and the cluster, and these. */
 export interface ExploreOptions extends Omit<
   RunOptions,
-  "plan" | "lastFailed" | "faults" | "durationMs" | "stdio" | "report" | "signal"
+  "cwd" | "plan" | "lastFailed" | "faults" | "durationMs" | "stdio" | "report" | "signal"
 > {
   /** The directory for the reports, the failures and the state from which a later call resumes. */
   readonly report: string;

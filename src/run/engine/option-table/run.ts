@@ -21,6 +21,7 @@ export const APPLICATION_OPTIONS = {
     overrides: ["processes"],
     save: save.asIs,
   },
+  cwd: { type: values.directory, save: save.relativePath },
   processes: {
     type: values.processes,
     help: "Instead of command: processes by name",

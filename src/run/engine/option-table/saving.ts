@@ -1,4 +1,5 @@
 // What a run saves of an option: the values of `RunOptionDefinition.save`.
+import { relative } from "node:path";
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
 import { hasId } from "../../application/delivery/common/templates.ts";
 import { originOf } from "../../application/addresses/location.ts";
@@ -11,6 +12,11 @@ type Value<Name extends keyof RunOptions> = NonNullable<RunOptions[Name]>;
 
 export function asIs<T>(value: T): T {
   return value;
+}
+
+/** A replay starts where its run has started, which may be in another checkout. */
+export function relativePath(path: string): string {
+  return relative(".", path) || ".";
 }
 
 /** For an option that a replay does not need. */

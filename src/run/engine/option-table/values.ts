@@ -1,6 +1,6 @@
 // The types of value that options have, each in its three forms: for the library, as a flag, and in holdfast.yaml.
 // The CLI loads this file when it starts, so it must not load zod: each schema is built on demand, from a kit.
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import type { core, ZodType } from "zod";
 import { unknownName } from "../../../base/unknown-name.ts";
 import { messageOf } from "../../../client/errors.ts";
@@ -28,6 +28,8 @@ export interface ValueType<T> {
   format?(value: T): string;
   /** The only arguments that its flag accepts. */
   readonly choices?: readonly string[];
+  /** The words that its flag accepts, if it has no `choices`. They tell a value from the next word of a message. */
+  readonly names?: readonly string[];
   /** How a flag takes several values. A flag replaces a list of holdfast.yaml, but adds to a map. */
   readonly collects?: "list" | "comma-separated" | "map";
 }
@@ -57,6 +59,13 @@ const scalar = ({ z }: SchemaKit) =>
   z.union([z.string(), z.number(), z.boolean()], "must be a string").transform(String);
 
 export const text = { schema: nonEmpty } satisfies ValueType<string>;
+
+export const directory: ValueType<string> = {
+  schema: (kit) =>
+    nonEmpty(kit).refine((path) => existsSync(`${path}/`), {
+      error: ({ input }) => `there is no directory ${JSON.stringify(input)}`,
+    }),
+};
 
 export const boolean = { schema: ({ z }) => z.boolean() } satisfies ValueType<boolean>;
 
@@ -92,6 +101,7 @@ export function namesOf<const Name extends string>(
     schema: ({ z, oneOf }) => z.array(oneOf(what, choices)),
     file: (kit) => listOf(kit, kit.oneOf(what, choices)),
     parse: (argument, earlier = []) => [...earlier, ...names.parse(argument).map(checked)],
+    names: choices,
     collects: "comma-separated",
   };
 }
@@ -135,6 +145,7 @@ export const outputCounts: ValueType<readonly (number | "varies")[]> = {
     ...earlier,
     argument === "varies" ? argument : integer.parse(argument),
   ],
+  names: ["varies"],
   collects: "list",
 };
 

@@ -7,7 +7,7 @@ import type { Plan } from "../../../faults/model/plan.ts";
 import type { Scenario } from "../../../faults/model/types.ts";
 import type { KnownEntry } from "../../../timeline/known-entry.ts";
 
-/** The options of {@link run}, which include those of its cluster. Relative paths start at the working directory. */
+/** The options of {@link run}, which include those of its cluster. Relative paths start at `cwd`. */
 export interface RunOptions extends ApplicationOptions, DeliveryOptions, ClusterSpec {
   /**
    * The scenarios to inject in rounds, by name or as the sets `"quick"`, `"brokers"`, `"default"`, `"all"` and `"none"`.

@@ -17,6 +17,7 @@ export const REMEDY =
 /** The options that consist of fixed words, names and paths, which match a weak password only by chance. */
 const WITHOUT_FREE_TEXT = new Set([
   "target",
+  "cwd",
   "compose",
   "services",
   "profile",

@@ -119,6 +119,7 @@ function trackerOf(
     deliveries: views.deliveries,
     catchUp,
     env: routes.direct({ command: [], env: spec.env }).env,
+    cwd: spec.cwd,
     saved: saved.values,
     secrets: saved,
     checkContext: commandContextOf(cluster, routes),
@@ -140,7 +141,7 @@ function commandContextOf(
   const brokers = owned.cluster.bootstrapServers;
   const own = { ...clientEnvironment, HOLDFAST_GUARANTEE: guarantee.join(",") };
   const env = sharedEnvironmentOf(application, brokers, own);
-  return { brokers, env: routes.direct({ command: [], env }).env };
+  return { brokers, cwd: application.cwd, env: routes.direct({ command: [], env }).env };
 }
 
 /** Adds the feed to the control of the application, and lets it drain before an instance gets SIGTERM. */

@@ -22,8 +22,8 @@ export interface EndpointKind<Parsed extends Endpoint> {
   readonly form: string;
   /** Matches the start of an option of this kind. The rest is the argument of `parse`. */
   readonly prefix: RegExp;
-  /** Throws an Error that says what is wrong with the argument. */
-  parse(argument: string): Omit<Parsed, "name">;
+  /** Throws an Error that says what is wrong with the argument. A relative path starts at `cwd`. */
+  parse(argument: string, cwd?: string): Omit<Parsed, "name">;
 }
 
 /** The means of a run with which a feed or sink is opened. */
@@ -35,6 +35,8 @@ export interface EndpointContext {
   readonly schemaRegistryUrl: string;
   /** The variables that the run adds to the environment of a command. */
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The directory of a command. Default: the working directory. */
+  readonly cwd?: string | undefined;
   /** The values that the option `setup` has saved so far. */
   readonly saved?: SavedValues;
   /** The values that reports must hide. A feed adds those that it saves. */
@@ -59,8 +61,8 @@ export function parseTopic(topic: string): { topic: string } {
   return { topic };
 }
 
-export function parseFile(path: string): { path: string } {
-  return { path: resolve(path) };
+export function parseFile(path: string, cwd = "."): { path: string } {
+  return { path: resolve(cwd, path) };
 }
 
 export function parseUrl(url: string): { url: string } {

@@ -28,12 +28,12 @@ export interface SchemaFile {
 }
 
 /** Parses `FILE` or `FILE#Message`. Throws an Error that says what is wrong. */
-export function parseSchemaFile(flag: string, text: string): SchemaFile {
+export function parseSchemaFile(flag: string, text: string, cwd = "."): SchemaFile {
   const [, path = text, message] = /^(.*\.proto)#(.*)$/s.exec(text) ?? [];
   const format = FORMATS[extname(path)];
   if (format === undefined)
     throw new Error("Use FILE.avsc, FILE.proto, FILE.proto#Message or FILE.json (JSON Schema)");
-  return { option: `${flag} "${text}"`, path: resolve(path), format, message };
+  return { option: `${flag} "${text}"`, path: resolve(cwd, path), format, message };
 }
 
 /** Reads a schema with the files that it refers to. `referrers` are the files that have led to it. */

@@ -7,8 +7,8 @@ import { lineOf, lineVariantsOf } from "./variants.ts";
 
 export const FILE_FEED: EndpointKind<FeedSpec> = {
   ...FILE,
-  parse(argument) {
-    const endpoint = parseFile(argument);
+  parse(argument, cwd) {
+    const endpoint = parseFile(argument, cwd);
     const open: FeedSpec["open"] = (inputs) => new FileFeed(endpoint.path, inputs);
     return { ...endpoint, carries: "line", isPiped: false, open };
   },

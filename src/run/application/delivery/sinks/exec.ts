@@ -8,21 +8,24 @@ export const EXEC_SINK: EndpointKind<SinkSpec> = {
   form: "exec:COMMAND",
   prefix: /^exec:/,
   parse: (command) => ({
-    open: ({ env, saved = {} }) => new ExecSink(() => commandWithSaved(command, saved), env),
+    open: ({ env, cwd, saved = {} }) =>
+      new ExecSink(() => commandWithSaved(command, saved), { env, cwd }),
   }),
 };
+
+type Shell = Pick<EndpointContext, "env" | "cwd">;
 
 /** The rows that a shell command prints, such as those of an SQL query. */
 export class ExecSink implements Sink {
   readonly isQuery = true;
   readonly #command: () => string;
-  readonly #env: EndpointContext["env"];
+  readonly #shell: Shell;
   readonly #timeoutMs: number;
   readonly #closed = new AbortController();
 
-  constructor(command: () => string, env: EndpointContext["env"], timeoutMs = QUERY_TIMEOUT_MS) {
+  constructor(command: () => string, shell: Shell, timeoutMs = QUERY_TIMEOUT_MS) {
     this.#command = command;
-    this.#env = env;
+    this.#shell = shell;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -41,7 +44,7 @@ export class ExecSink implements Sink {
 
   async #run(signal: AbortSignal): Promise<string> {
     signal.throwIfAborted();
-    const options = { env: this.#env, timeoutMs: this.#timeoutMs, signal };
+    const options = { ...this.#shell, timeoutMs: this.#timeoutMs, signal };
     const { stdout, failure } = await runShell(this.#command(), options);
     if (failure !== null) throw new Error(`the command ${failure}`);
     return stdout;

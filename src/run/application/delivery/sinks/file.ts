@@ -6,8 +6,8 @@ import type { Sink, SinkSpec, Visit } from "./sink.ts";
 
 export const FILE_SINK: EndpointKind<SinkSpec> = {
   ...FILE,
-  parse(argument) {
-    const endpoint = parseFile(argument);
+  parse(argument, cwd) {
+    const endpoint = parseFile(argument, cwd);
     return { ...endpoint, open: () => new FileSink(endpoint.path) };
   },
 };

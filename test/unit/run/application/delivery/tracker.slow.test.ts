@@ -650,15 +650,15 @@ describe("exec sink", () => {
   });
 
   test("rejects if the command hangs", async () => {
-    await expect(new ExecSink(() => "sleep 600", {}, 1).read(ignore, signal)).rejects.toThrow(
-      "did not finish within 1 ms",
-    );
+    await expect(
+      new ExecSink(() => "sleep 600", { env: {} }, 1).read(ignore, signal),
+    ).rejects.toThrow("did not finish within 1 ms");
   });
 
   test("leaves no background process", async () => {
     // The read ends only when the background process has closed its stdout.
     await expect(
-      new ExecSink(() => "sleep 600 &", {}).read(ignore, signal),
+      new ExecSink(() => "sleep 600 &", { env: {} }).read(ignore, signal),
     ).resolves.toBeUndefined();
   });
 });
