@@ -13,6 +13,7 @@ afterAll(() => db.end());
 test("each order gets one invoice if the service dies", { timeout: 900_000 }, async () => {
   const report = await run({
     command: ["node", "invoicing.js"],
+    cwd: import.meta.dirname,
     feed: "topic:orders",
     expect: [`exec:psql "$DATABASE_URL" -Atc "select * from invoices"`],
     dependencies: ["DATABASE_URL"],
@@ -22,16 +23,22 @@ test("each order gets one invoice if the service dies", { timeout: 900_000 }, as
   await expect(report).toHaveNoDataLoss();
 });
 
-test.for(consumerScenarios)("each order gets one invoice in %s", async (name) => {
+const scenarios = [...consumerScenarios, "application-crash-before-commit"];
+test.for(scenarios)("each order gets one invoice in %s", async (name) => {
   const cluster = await startTestCluster({ topics: { orders: {} } });
   const env = { ...process.env, KAFKA_BOOTSTRAP_SERVERS: cluster.brokers.join() };
-  const service = spawn("node", ["invoicing.js"], { env, stdio: "inherit" });
+  const options = { env, cwd: import.meta.dirname, stdio: "inherit" };
+  let service = spawn("node", ["invoicing.js"], options);
   onTestFinished(() => service.kill());
   const sink = async () => (await db.query("select * from invoices")).rows;
   const traffic = startTraffic(cluster, await connectProducer(cluster), "orders", { sink });
   await expect.poll(sink).not.toHaveLength(0); // The service is at work.
 
-  await cluster.scenario(name);
+  function crash() {
+    service.kill("SIGKILL");
+    service = spawn("node", ["invoicing.js"], options);
+  }
+  await cluster.scenario(name, { crash });
   await traffic.waitForAcks(100);
 
   await expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] });

@@ -44,6 +44,12 @@ test("the guide shows each file of the example whole, or links to it", () => {
   expect(names.filter((name) => !known.includes(name))).toEqual([]);
 });
 
+test("the first test of a consumer is a quick run, in at most twelve lines", () => {
+  const { text } = codeBlocksOf("docs/testing/recipes.md").find(({ from }) => from !== undefined)!;
+  expect(text).toMatch(/^test\(.*await run\(.*faults: \["quick"\].*toHaveNoDataLoss.*^\}\);\n$/ms);
+  expect(text.trimEnd().split("\n").length).toBeLessThanOrEqual(12);
+});
+
 test("the README shows the first test", () => {
   expect(filesOn("README.md")["kill-leader.test.js"]).toBe(read("kill-leader.test.js"));
 });

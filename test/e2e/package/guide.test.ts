@@ -73,7 +73,7 @@ test("the tests of the consumer with a database pass", { timeout: 15 * 60_000 },
   const args = ["test", "--", "invoicing", "--reporter=verbose"];
   const output = await project.outputOf("npm", args, { folder, env: { DATABASE_URL } });
   console.log(output); // It has the duration of each test.
-  expect(output).toContain("Tests  6 passed (");
+  expect(output).toContain("Tests  7 passed (");
 });
 
 test("the tests of the consumer say that they need a database", async () => {
@@ -96,11 +96,11 @@ test("run() finds a missing invoice if the consumer does not await its write", a
   expect(stderr).toMatch(/error \[missing\].*Fix: Commit only after the output is acknowledged/s);
 });
 
-test("the consumer's test finds duplicates if the table has no unique key", async () => {
+test("the consumer's crash finds duplicates if the table has no unique key", async () => {
   const folder = await project.copyExample("kill-tests");
   await project.edit(`${folder}/invoicing.test.js`, { "id text unique": "id text" });
   const { DATABASE_URL } = await startPostgres(onTestFinished);
-  const args = ["test", "--", "invoicing", "--testNamePattern=coordinator-stays-down"];
+  const args = ["test", "--", "invoicing", "--testNamePattern=crash-before-commit"];
   const { stderr } = await project.run("npm", args, { folder, env: { DATABASE_URL } });
   expect(stderr).toContain("written to the sink more than once, although topic orders");
 });
