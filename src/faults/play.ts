@@ -30,6 +30,7 @@ const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
   failRequestsFor: true,
   inject: true,
   moveLeaders: true,
+  borrowPartitions: true,
   lagMetadata: false,
   release: false,
   revertConfigs: false,

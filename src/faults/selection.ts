@@ -48,6 +48,7 @@ const DEFAULT_ORDER: readonly string[] = [
   "write-rejection",
   "application-crash-before-commit",
   "revocation",
+  "partition-return",
   "application-restart",
   "record-too-large",
   "aborted-transaction",

@@ -227,6 +227,11 @@ export interface SessionSteps {
   partitions(): Promise<readonly PartitionReplicas[]>;
   /** Elects these in-sync replicas at once, and resolves when all brokers know. */
   moveLeaders(leaders: readonly PartitionLeader[]): Promise<void>;
+  /**
+   * Lets a new member join a group, get its share of the partitions, and leave without reading them. Resolves with those, as
+   * `TOPIC-PARTITION`. Rejects with TIMEOUT if the group does not rebalance in time, and with another code if it cannot be joined.
+   */
+  borrowPartitions(group: string): Promise<readonly string[]>;
   /** Makes these brokers keep reporting the metadata that they report now. All others catch up. */
   lagMetadata(nodeIds: readonly number[]): Promise<void>;
   waitUntilHealthy(): Promise<void>;

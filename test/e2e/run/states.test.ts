@@ -45,6 +45,23 @@ describe.concurrent("a fault in a state", () => {
     );
   });
 
+  test.for<[string, string[], string[]]>([
+    ["passes if it forgets a revoked partition", [], []],
+    ["loses records if it keeps a revoked partition's offset", ["--keeps-offset"], ["missing"]],
+  ])("partition-return: a consumer with queues %s", async ([, args, kinds]) => {
+    const report = await run({
+      ...SERVICE,
+      command: [process.execPath, resolve("test/e2e/run/sample-queues.mjs"), ...args],
+      topics: { orders: { partitions: 2 } },
+      expect: ["topic:invoices"],
+      faults: ["partition-return"],
+      recoveryTimeoutMs: 10_000,
+    });
+    expect(report).toMatchObject({ doubts: [], coverage: { hit: ["partition-return"] } });
+    expect(report.run.scenarios[0]?.steps).toEqual([textWith(/got orders-\d, and left/)]);
+    expect(kindsOf(report).filter((kind) => kind !== "duplicated")).toEqual(kinds);
+  });
+
   test("an unchecked write to a retry topic loses a record only when the error path fails too", async () => {
     const faults = ["retrying/none"];
     const report = await run({ ...shipperWith("--unchecked-retry-topic"), faults });

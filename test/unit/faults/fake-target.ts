@@ -24,6 +24,8 @@ export class FakeTarget implements Target {
   failsOver = true;
   /** The error with which every `inject` rejects. */
   injectError: Error | null = null;
+  /** Resolves with the partitions that a new member of a group gets. */
+  borrow = (_group: string): Promise<readonly string[]> => Promise.resolve(["orders-0"]);
   overview: ClusterOverview = {
     brokerIds: [1, 2, 3],
     topics: [
@@ -142,6 +144,7 @@ export class FakeTarget implements Target {
         Promise.resolve(void this.calls.push(...ids.map((id) => `end of ${this.calls[id]}`))),
       partitions: () => Promise.resolve(this.partitions),
       moveLeaders: (leaders) => log(`move to ${leaders.map(({ leader }) => leader).join()}`),
+      borrowPartitions: (group) => log(`borrow from ${group}`).then(() => this.borrow(group)),
       lagMetadata: (nodeIds) => log(`lag ${nodeIds.join()}`),
       waitForDiskFault: () => log("wait for the disk"),
       waitForFailover: () => log("wait for a failover").then(() => this.successor),

@@ -48,7 +48,7 @@ import {
 import type { FaultHistory } from "./fault-history.ts";
 import type { SupervisedNode } from "../nodes/node.ts";
 import { overviewOf } from "./overview.ts";
-import { rebalanceGroup, waitUntilStable } from "./rebalance.ts";
+import { borrowPartitions, rebalanceGroup, waitUntilStable } from "./rebalance.ts";
 import type { ReservedFault } from "./request-faults.ts";
 import { SessionRequests, type SessionRequestsDependencies } from "./session-requests.ts";
 import { unlessAborted, unlessTimeout } from "./session-waits.ts";
@@ -210,6 +210,13 @@ export class ClusterSession implements TargetSession {
     await new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal), record).moveLeaders(
       leaders,
     );
+  }
+
+  async borrowPartitions(group: string): Promise<readonly string[]> {
+    const { history, takeSnapshot, signal } = this.#dependencies;
+    const record = history.prepare("rebalance", `A new member joined group ${group}, and left`);
+    const admin = new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal), record);
+    return (await unlessAborted(this.#cancelled, borrowPartitions(admin, group))) ?? [];
   }
 
   async lagMetadata(nodeIds: readonly number[]): Promise<void> {

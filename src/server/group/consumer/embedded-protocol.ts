@@ -95,7 +95,8 @@ function decode<M extends Message>(message: M, bytes: Buffer): Infer<M> | null {
   }
 }
 
-function versionOf(bytes: Buffer): number | null {
+/** Returns the version in which to read a subscription or an assignment, or null if it has none. */
+export function versionOf(bytes: Buffer): number | null {
   if (bytes.length < VERSION_BYTES || bytes.readInt16BE() < 0) return null;
   return Math.min(bytes.readInt16BE(), MAX_VERSION);
 }
