@@ -16,7 +16,7 @@ import { distinctUses } from "./evidence/clients.ts";
 import { locationsOf } from "./evidence/id-location.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
-import { findLikelyLosses } from "./applications/missing.ts";
+import { findLikelyLosses, predictMissing } from "./applications/missing.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { passedOffsetsOf } from "./brokers/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
@@ -59,7 +59,7 @@ export async function runChecks(
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
-  const run = readRun(evidence, await Decoder.of(source.runEvents()), options.presumedMissing);
+  const run = readRun(evidence, await Decoder.of(source.runEvents()), options);
   const arrivals = run?.arrivals ?? null;
   const scope = scopeOf(run);
   const producerResults = auditProducers(evidence, collected, {
@@ -99,7 +99,25 @@ export async function runChecks(
     timeline: timelineOf(evidence),
     evidence,
     arrivals,
+    likelyLoss: run && likelyLossOf(evidence, run, collected),
   };
+}
+
+/** Returns the likely loss whose wait an interruption has ended, with the findings that it would have become. */
+function likelyLossOf(
+  evidence: Evidence,
+  { likely, arrivals, doubts }: CheckedRun,
+  collected: Findings,
+) {
+  if (likely === null || arrivals === null) return undefined;
+  if (!doubts.some(({ code }) => code === "interrupted")) return undefined;
+  const awaited = new Set(likely.awaited?.inputs);
+  const inputs = arrivals.absent.filter(
+    (each) => awaited.has(each) && !collected.byInput.has(each),
+  );
+  if (inputs.length === 0) return undefined;
+  const findings = predictMissing(evidence, arrivals, collected, inputs);
+  return { ...likely, count: inputs.length, findings };
 }
 
 /** Whether no retry can follow. A test that states the number of its failed writes has waited for their results. */

@@ -1,4 +1,5 @@
 import { type AuditLimits, runChecks } from "../checks/audit.ts";
+import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { AuditRequest } from "../checks/results/types.ts";
 import type { AuditReport, Doubt, Finding, Warning } from "./model/types.ts";
 import type { AuditSource } from "../../timeline/source.ts";
@@ -6,12 +7,13 @@ import { describeAssumption, KAFKA_PROFILE } from "./findings/assumptions.ts";
 import { filterTopics } from "../../timeline/topic-filter.ts";
 import { describePaging } from "./findings/delivery.ts";
 import { describeDoubt } from "./findings/doubts.ts";
-import { describeFinding } from "./findings/findings.ts";
+import { describeFinding, describeLikelyLoss } from "./findings/findings.ts";
 import { clientBugOf } from "./advice/client-bugs.ts";
 import { type Focus, focusOnEnd, focusOnFinding, quotesFor } from "./findings/quotes.ts";
 import { describeRisk } from "./findings/risks.ts";
 import { withRisks } from "./combine.ts";
 import { describeStep } from "./summary/steps.ts";
+import { groupFindings } from "./summary/verdict.ts";
 import { describeWarning } from "./findings/warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
 
@@ -23,11 +25,11 @@ export async function auditCluster(
 ): Promise<AuditReport> {
   const { topics, trafficStartMs } = request;
   const source = topics === undefined ? whole : filterTopics(whole, topics, trafficStartMs);
-  const { evidence, arrivals, ...results } = await runChecks(source, request, limits);
+  const { evidence, arrivals, likelyLoss, ...results } = await runChecks(source, request, limits);
   const originMs = results.timeline.startMs;
   const focuses = new Map<Finding | Doubt, Focus>();
-  const findings = traceFindings(evidence, results.findings, arrivals).map(
-    ({ finding, id, trace }) => {
+  const describe = (coded: readonly TalliedFinding[]): Finding[] =>
+    traceFindings(evidence, coded, arrivals).map(({ finding, id, trace }) => {
       const words = describeFinding(finding, trace, clientBugOf(evidence, finding));
       const described = {
         ...words,
@@ -36,8 +38,9 @@ export async function auditCluster(
       };
       focuses.set(described, focusOnFinding(described, id));
       return described;
-    },
-  );
+    });
+  const findings = describe(results.findings);
+  const [likely] = groupFindings(describe(likelyLoss?.findings ?? []))[0]?.findings ?? [];
   const warnings = results.warnings.map(describeWarning);
   const hasFaults = results.timeline.faults.length > 0;
   const doubts = results.doubts
@@ -46,7 +49,7 @@ export async function auditCluster(
   const breakdown = doubts.find(({ code }) => code === "run-broke");
   const mainDoubt = breakdown ?? (results.verdict === "inconclusive" ? doubts[0] : undefined);
   const hasWorked = breakdown === undefined && hasFaults;
-  if (mainDoubt !== undefined)
+  if (mainDoubt !== undefined && likely === undefined)
     focuses.set(mainDoubt, focusOnEnd(results.timeline.endMs, hasWorked));
   const quotesByOwner = quotesFor(source, arrivals, focuses, originMs);
   const withQuotes = <Owner extends Finding | Doubt>(owner: Owner): Owner => {
@@ -58,7 +61,10 @@ export async function auditCluster(
     ...results,
     risks: results.risks.map(describeRisk),
     steps: results.steps?.map(describeStep),
-    doubts: doubts.map(withQuotes),
+    doubts: [
+      ...(likelyLoss ? [describeLikelyLoss(likelyLoss, likely && withQuotes(likely))] : []),
+      ...doubts.map(withQuotes),
+    ],
     findings: findings.map(withQuotes),
     warnings,
     assumptions: results.assumptions.map((each) => describeAssumption(each, remedy)),

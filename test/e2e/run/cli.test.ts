@@ -89,7 +89,8 @@ describe.concurrent("holdfast run", () => {
     cli.child.kill("SIGINT");
     const { code, stdout, report } = await finished();
     expect([code, report.verdict, report.doubts.length]).toEqual([130, "inconclusive", 1]);
-    expect(breakdownsIn(report)).toEqual(["The run was interrupted by SIGINT."]);
+    expect(report.doubts).toMatchObject([{ reason: "The run was interrupted by SIGINT." }]);
+    expect(stdout).toMatch(/^INCONCLUSIVE: /m);
     expect(stdout).toContain("finished after SIGINT");
   });
 

@@ -60,6 +60,16 @@ export function findLikelyLosses(
   const inputs = [...unawaited].filter(
     (input) => isFinal && !uncertain.has(input) && deliveries.isLongOvertaken(input),
   );
+  return predictMissing(evidence, arrivals, findings, inputs);
+}
+
+/** Returns the `missing` findings that these absent inputs will have unless they still arrive. It does not change `findings`. */
+export function predictMissing(
+  evidence: Evidence,
+  arrivals: Arrivals,
+  findings: Findings,
+  inputs: readonly number[],
+): TalliedFinding[] {
   if (inputs.length === 0) return [];
   const hops = new LastHops(evidence, arrivals);
   const likely = new Findings();

@@ -8,6 +8,7 @@ export class Completion {
   #hasEndedByItself = false;
   readonly #work: Work;
   readonly #breakdowns: Breakdown[] = [];
+  #interruption: LivenessDoubt | null = null;
   #notReady: string | null = null;
   #isStopping = false;
   #exit: ApplicationExitEvent | null = null;
@@ -33,8 +34,7 @@ export class Completion {
       this.#breakdowns.push({ cause: "setup-failed", step, action, error, timeoutMs });
     } else if (event.kind === "interruption") {
       this.#isStopping = true;
-      if (!event.isRegularEnd)
-        this.#breakdowns.push({ cause: "interrupted", signal: event.signal });
+      if (!event.isRegularEnd) this.#interruption = { code: "interrupted", signal: event.signal };
     } else if (event.kind === "application-exit") {
       this.#exit = event;
       this.#hasEndedByItself = !this.#isStopping;
@@ -46,10 +46,8 @@ export class Completion {
     const exit = this.#exit;
     const { run, traffic } = this.#work;
     const breakdowns = [...this.#breakdowns];
-    const doubts = traffic.unusedGroups.map(({ name }): LivenessDoubt => ({
-      code: "unused-group",
-      group: name,
-    }));
+    const doubts: LivenessDoubt[] = this.#interruption === null ? [] : [this.#interruption];
+    for (const { name } of traffic.unusedGroups) doubts.push({ code: "unused-group", group: name });
     if (exit !== null && exit.code !== 0 && !this.#isExitExcused())
       breakdowns.push({ cause: "application-failed", status: exit.status });
     if (this.#notReady !== null) doubts.push({ code: "not-started", problem: this.#notReady });
@@ -67,12 +65,13 @@ export class Completion {
   /**
    * Whether a non-zero exit code of the application is acceptable. It is if the application was blocked at an input,
    * because it may be in a crash loop. It also is if the run has stopped a service and has a sink: many services exit with
-   * an error on SIGTERM, and the sink shows whether they lost anything.
+   * an error on SIGTERM, and the sink shows whether they lost anything. An interruption passes its signal on.
    */
   #isExitExcused(): boolean {
     const { run, deliveries } = this.#work;
     if (deliveries.irregular.givenUpAt !== null) return true;
-    return run.isService && !this.#hasEndedByItself && deliveries.sinks.length > 0;
+    if (this.#hasEndedByItself) return false;
+    return this.#interruption !== null || (run.isService && deliveries.sinks.length > 0);
   }
 
   #idleness(): Idleness {

@@ -68,6 +68,7 @@ export interface Stall extends Silence {
 /** A reason why it is not known whether the application recovers. */
 export type LivenessDoubt =
   | { readonly code: "run-broke"; readonly breakdown: Breakdown }
+  | { readonly code: "interrupted"; readonly signal: string | null }
   | ({ readonly code: "not-started" } & FailedStart)
   | {
       readonly code: "input-rejected";
@@ -108,7 +109,6 @@ export type Breakdown =
     }
   | { readonly cause: "invariant-violated"; readonly error: string }
   | { readonly cause: "cluster-unhealthy"; readonly problems: readonly string[] }
-  | { readonly cause: "interrupted"; readonly signal: string | null }
   | { readonly cause: "application-failed"; readonly status: string }
   | { readonly cause: "application-idle"; readonly idleness: Idleness };
 

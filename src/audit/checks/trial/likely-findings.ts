@@ -29,8 +29,8 @@ interface OvertakenInputs {
 }
 
 /**
- * Predicts from the sinks which finding will fail the run, for the live display and `--bail`. It ignores the kinds that a
- * `known` entry may match. No verdict depends on it.
+ * Predicts from the sinks which finding will fail the run, for the live display, `--bail` and the report of an interrupted
+ * run. It ignores the kinds that a `known` entry may match. No verdict depends on it.
  */
 export class LikelyFindings implements EventReader {
   /** The earliest likely finding that later arrivals have not refuted. */
@@ -58,7 +58,7 @@ export class LikelyFindings implements EventReader {
   constructor(
     { liveness, traffic }: { liveness: Liveness; traffic: ObservedTraffic },
     options: AuditOptions,
-    onChange: (finding: LikelyFinding | null) => void,
+    onChange: (finding: LikelyFinding | null) => void = () => undefined,
   ) {
     this.#deliveries = liveness.deliveries;
     this.#liveness = liveness;

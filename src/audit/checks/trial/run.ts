@@ -16,6 +16,8 @@ import { KnownEntries } from "../verdict/known.ts";
 import type { EarlyCommitCount, RunRisks } from "../verdict/risks.ts";
 import { findCommittedUnchecked } from "../evidence/absences.ts";
 import { EarlyCommits } from "./early-commits.ts";
+import { type LikelyFinding, LikelyFindings } from "./likely-findings.ts";
+import type { AuditRequest } from "../results/types.ts";
 
 /** Overrides the liveness result if the run itself was killed. Its timeline is truncated, so it proves no stall and no loss. */
 const UNFINISHED = {
@@ -38,6 +40,8 @@ export interface CheckedRun {
   /** Whether the run has the option `check`, and what that has found. */
   readonly hasCheck: boolean;
   readonly wrongOutput: WrongOutput | undefined;
+  /** The likely finding that the run was showing when it ended. */
+  readonly likely: LikelyFinding | null;
   readonly doubts: readonly CodedDoubt[];
   readonly warnings: readonly CodedWarning[];
   readonly risks: RunRisks;
@@ -50,7 +54,7 @@ export interface CheckedRun {
 export function readRun(
   evidence: Evidence,
   decoder: Decoder,
-  presumedMissing?: readonly number[],
+  options: AuditRequest,
 ): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
   const views = new RunViews();
@@ -60,7 +64,8 @@ export function readRun(
   const rate = new ProcessingRate(evidence, views);
   const steps = new Steps(views.liveness);
   const commits = new EarlyCommits(views.deliveries, views.traffic);
-  const readers = [views, coverage, known, dependencies, rate, steps, commits];
+  const likely = new LikelyFindings(views, options);
+  const readers = [views, coverage, known, dependencies, rate, steps, commits, likely];
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
@@ -70,7 +75,7 @@ export function readRun(
   }
   const check = views.liveness;
   const { deliveries, aggregate } = check;
-  const { liveness, arrivals } = readEnd(evidence, check, decoder, presumedMissing);
+  const { liveness, arrivals } = readEnd(evidence, check, decoder, options.presumedMissing);
   const doubts: CodedDoubt[] = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
   // A run that has cut a wait short may have missed harm, so it cannot pass. `auditRun` counts the inputs without a finding.
   if (liveness.unawaitedInputs !== null)
@@ -92,6 +97,7 @@ export function readRun(
     dependencies,
     deliveries,
     arrivals,
+    likely: likely.current,
     doubts: doubts.concat(
       doubtIdleFaults(deliveries, checked),
       dependencies.doubts(checked),

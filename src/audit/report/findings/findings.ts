@@ -12,7 +12,7 @@ import type { ClientBug } from "../advice/client-bug-table.ts";
 import { describeClientBug } from "../advice/client-bugs.ts";
 import { agree, countOf, list, records } from "../text/grammar.ts";
 import { partitionName, quote } from "../text/values.ts";
-import type { Finding, Trace } from "../model/types.ts";
+import type { Doubt, Finding, Trace } from "../model/types.ts";
 
 interface KindWords {
   /** The words of a title, as in "12 acknowledged records lost": what it counts, and what happened to those. */
@@ -244,4 +244,14 @@ export function describeLikelyFinding({ kind, count, steps }: LikelyFinding): st
   const { noun, condition } = FINDING_WORDS[kind];
   const time = steps.length === 0 ? "before any fault" : `after ${list(steps)}`;
   return `Likely finding: ${countOf(count, noun)} ${condition} ${time}`;
+}
+
+/** Returns the doubt with which an interrupted run keeps its likely loss. `example` is its best case, if its cause is known. */
+export function describeLikelyLoss(loss: LikelyFinding, example: Finding | undefined): Doubt {
+  return {
+    code: "interrupted",
+    reason: `${describeLikelyFinding(loss)}. ${example?.cause ?? ""}`.trim(),
+    remedy: example?.fix.text ?? "Run it again, and let it wait for these records.",
+    ...(example?.quotes && { quotes: example.quotes }),
+  };
 }

@@ -21,6 +21,10 @@ export const LIVENESS_WORDS: WordsByCode<
     reason: describeBreakdown(breakdown),
     remedy: remedyOfBreakdown(breakdown),
   }),
+  interrupted: ({ signal }) => ({
+    reason: `The run was interrupted${signal === null ? "" : ` by ${signal}`}.`,
+    remedy: "For a verdict, let it run to its end.",
+  }),
   "not-started": describeFailedStart,
   "input-rejected": ({ waitedMs, error, isLockedOut }) => ({
     reason: `The application accepted no input ${waited(waitedMs)}${error === null ? "" : `: ${error}`}.`,
@@ -74,8 +78,6 @@ function describeBreakdown(breakdown: Breakdown): string {
       return `Holdfast's checks have violated their own invariant (${breakdown.error}).`;
     case "cluster-unhealthy":
       return `The application did not recover, but the cluster was not healthy either. ${breakdown.problems.join(" ")}`;
-    case "interrupted":
-      return `The run was interrupted${breakdown.signal === null ? "" : ` by ${breakdown.signal}`}.`;
     case "application-failed":
       return `The command ${breakdown.status}.`;
     case "application-idle":

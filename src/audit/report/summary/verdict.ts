@@ -76,6 +76,11 @@ export function breakdownsIn({ doubts }: Pick<AuditReport, "doubts">): string[] 
   return doubts.flatMap(({ code, reason }) => (code === "run-broke" ? reason : []));
 }
 
+/** The doubt about a likely loss has the same code, and comes before the one that names the signal. */
+function interruptionIn({ doubts }: Pick<AuditReport, "doubts">): string | undefined {
+  return doubts.findLast(({ code }) => code === "interrupted")?.reason;
+}
+
 export function conclusionOf(report: Report): Conclusion {
   const { verdict } = report;
   const notes = notesOf(report);
@@ -99,7 +104,7 @@ export function conclusionOf(report: Report): Conclusion {
     return {
       ...common,
       headline: prefix + titlesOf(errorsIn(report)),
-      notes: notes.concat(breakdown ?? []),
+      notes: notes.concat(breakdown ?? interruptionIn(report) ?? []),
     };
   const subject = knownIn(report).length > 0 ? "Harm beyond the known findings" : "Data loss";
   return breakdown === undefined

@@ -312,5 +312,6 @@ function isFalseStart({ attempts, report }: PointsTrial): boolean {
   if (report.verdict === "failed") return false;
   if (attempts.length === 0) return false;
   // A command's first step begins before the command does.
-  return attempts[0]?.startMs === null || breakdownsIn(report).length > 0;
+  if (attempts[0]?.startMs === null) return true;
+  return report.run.isInterrupted || breakdownsIn(report).length > 0;
 }

@@ -2,6 +2,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { auditCluster } from "../../../../src/audit/report/audit.ts";
+import { combine } from "../../../../src/audit/report/combine.ts";
+import { renderJunit } from "../../../../src/audit/report/formats/junit.ts";
+import { renderMarkdown } from "../../../../src/audit/report/formats/markdown.ts";
 import { renderHtml } from "../../../../src/audit/report/html/html.ts";
 import { formatLines } from "../../../../src/audit/report/summary/layout.ts";
 import { summaryOf } from "../../../../src/audit/report/summary/summary.ts";
@@ -68,6 +71,22 @@ test("a pass ends in a few lines, and leaves the rest to the report", async () =
   const html = renderHtml(report);
   for (const text of ["delivered again", "Longest outage", "Outputs per input", "Counted apart"])
     expect(html).toContain(text);
+});
+
+test("every report of an interrupted run keeps the likely finding, with its cause and fix", async () => {
+  const single = await reportOf("interrupted-at-a-likely-loss");
+  for (const audit of [single, combine([await reportOf("slow-start"), single])]) {
+    const report = { ...audit, run: RUN };
+    const screen = await screenOf(report);
+    expect(screen).toMatch(/^INCONCLUSIVE: /m);
+    const files = [renderMarkdown, renderHtml, renderJunit, JSON.stringify];
+    for (const text of [screen, ...files.map((render) => render(report))]) {
+      expect(text).not.toContain("BROKEN");
+      expect(text.replaceAll(/\s+/g, " ")).toMatch(
+        /Likely finding: 13 accepted records missing after dependency-error.* failed with 503.* eachMessage/,
+      );
+    }
+  }
 });
 
 const DECIDING_STEPS = [

@@ -113,7 +113,7 @@ describe("the option check", () => {
 
   test("a failing check is no harm in a run that was interrupted", async () => {
     const last = { kind: "interruption", signal: "SIGINT", isRegularEnd: false } as const;
-    expect((await new CheckedRun().recover(WRONG).audit({ last })).codes).toEqual(["run-broke"]);
+    expect((await new CheckedRun().recover(WRONG).audit({ last })).codes).toEqual(["interrupted"]);
   });
 
   test("a wrong output stays a finding beside an obstacle", async () => {

@@ -815,13 +815,21 @@ describe("a run", () => {
 
   test.for<[string, RunFact[]]>([
     ["application-failed", [{ ...EXIT, code: 42 }]],
-    ["interrupted", [INTERRUPTION, EXIT]],
     ["engine-failed", [{ kind: "engine-error", error: "No such node." }, EXIT]],
   ])("has broken: %s", ([cause, facts]) => {
     const run = pipeline({ isService: false });
     for (const fact of facts) run.append(fact);
     expect(run.finish()).toMatchObject({
       doubts: [{ code: "run-broke", breakdown: { cause } }],
+      hasCommandSucceeded: false,
+    });
+  });
+
+  test.for([0, 130])("that is interrupted has not broken, at the exit code %d", (code) => {
+    const run = pipeline({ isService: false });
+    for (const fact of [INTERRUPTION, { ...EXIT, code }]) run.append(fact);
+    expect(run.finish()).toMatchObject({
+      doubts: [{ code: "interrupted", signal: "SIGINT" }],
       hasCommandSucceeded: false,
     });
   });

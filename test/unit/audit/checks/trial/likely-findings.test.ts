@@ -4,6 +4,7 @@ import {
   LikelyFindings,
 } from "../../../../../src/audit/checks/trial/likely-findings.ts";
 import type { AuditOptions } from "../../../../../src/audit/checks/results/types.ts";
+import { Script } from "../support/script.ts";
 import { ScriptedRun } from "../support/scripted-run.ts";
 
 /** A pipeline on one partition. It delivers all input but that in `held`. */
@@ -141,5 +142,32 @@ describe("a likely finding", () => {
     run.append({ kind: "input", id: "1", partition: 0, variant: "aborted" });
     run.append({ kind: "sink-read", sink: "sink", arrived: [1], arrivalCount: 2, error: null });
     expect(run.likely).toEqual([{ kind: "aborted-read", count: 1, steps: [] }]);
+  });
+});
+
+describe("an interrupted run", () => {
+  /** Returns the reasons of the doubts after Ctrl-C at a likely loss. */
+  async function reasonsAfterCtrlC(atStop: (run: Pipeline) => void): Promise<string[]> {
+    const run = new Pipeline();
+    run.lose();
+    run.workFor(4);
+    run.append({ kind: "interruption", signal: "SIGINT", isRegularEnd: false });
+    atStop(run);
+    const { verdict, doubts } = await new Script().audit({ runEvents: run.events });
+    expect(verdict).toBe("inconclusive");
+    return doubts.flatMap(({ code, reason }) => (code === "interrupted" ? reason : []));
+  }
+
+  test("keeps its likely loss", async () => {
+    expect(await reasonsAfterCtrlC((run) => run.work())).toEqual([
+      expect.stringMatching(/^Likely finding: 1 accepted record missing after application-crash\./),
+      "The run was interrupted by SIGINT.",
+    ]);
+  });
+
+  test("has no likely loss if the application writes the records when it is stopped", async () => {
+    expect(await reasonsAfterCtrlC((run) => run.deliver())).toEqual([
+      "The run was interrupted by SIGINT.",
+    ]);
   });
 });

@@ -115,7 +115,7 @@ test("a failed run says that it was interrupted", () => {
   const reason = "The run was interrupted by SIGINT.";
   const report = auditReport({
     findings: [missing],
-    doubts: [{ code: "run-broke", reason, remedy: "Run it again." }],
+    doubts: [{ code: "interrupted", reason, remedy: "Run it again." }],
   });
   const { conclusion } = summaryOf(report);
   expect(conclusion).toMatchObject({ label: "failed", notes: [reason] });
