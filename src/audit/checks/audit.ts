@@ -99,25 +99,22 @@ export async function runChecks(
     timeline: timelineOf(evidence),
     evidence,
     arrivals,
-    likelyLoss: run && likelyLossOf(evidence, run, collected),
+    likelyLosses: likelyLossesOf(evidence, run, collected),
   };
 }
 
-/** Returns the likely loss whose wait an interruption has ended, with the findings that it would have become. */
-function likelyLossOf(
-  evidence: Evidence,
-  { likely, arrivals, doubts }: CheckedRun,
-  collected: Findings,
-) {
-  if (likely === null || arrivals === null) return undefined;
-  if (!doubts.some(({ code }) => code === "interrupted")) return undefined;
+/** Returns the likely loss whose wait an interruption has ended, if any, with the findings that it would have become. */
+function likelyLossesOf(evidence: Evidence, run: CheckedRun | undefined, collected: Findings) {
+  if (run?.doubts.some(({ code }) => code === "interrupted") !== true) return [];
+  const { likely, arrivals } = run;
+  if (likely === null || arrivals === null) return [];
   const awaited = new Set(likely.awaited?.inputs);
   const inputs = arrivals.absent.filter(
     (each) => awaited.has(each) && !collected.byInput.has(each),
   );
-  if (inputs.length === 0) return undefined;
+  if (inputs.length === 0) return [];
   const findings = predictMissing(evidence, arrivals, collected, inputs);
-  return { ...likely, count: inputs.length, findings };
+  return [{ ...likely, count: inputs.length, findings }];
 }
 
 /** Whether no retry can follow. A test that states the number of its failed writes has waited for their results. */

@@ -25,7 +25,7 @@ export async function auditCluster(
 ): Promise<AuditReport> {
   const { topics, trafficStartMs } = request;
   const source = topics === undefined ? whole : filterTopics(whole, topics, trafficStartMs);
-  const { evidence, arrivals, likelyLoss, ...results } = await runChecks(source, request, limits);
+  const { evidence, arrivals, likelyLosses, ...results } = await runChecks(source, request, limits);
   const originMs = results.timeline.startMs;
   const focuses = new Map<Finding | Doubt, Focus>();
   const describe = (coded: readonly TalliedFinding[]): Finding[] =>
@@ -33,14 +33,16 @@ export async function auditCluster(
       const words = describeFinding(finding, trace, clientBugOf(evidence, finding));
       const described = {
         ...words,
-        cause: describePaging(finding, arrivals) + words.cause,
+        cause: words.cause + describePaging(finding, arrivals),
         originMs,
       };
       focuses.set(described, focusOnFinding(described, id));
       return described;
     });
   const findings = describe(results.findings);
-  const [likely] = groupFindings(describe(likelyLoss?.findings ?? []))[0]?.findings ?? [];
+  const likely = likelyLosses.map((loss) =>
+    describeLikelyLoss(loss, groupFindings(describe(loss.findings))[0]?.findings[0]),
+  );
   const warnings = results.warnings.map(describeWarning);
   const hasFaults = results.timeline.faults.length > 0;
   const doubts = results.doubts
@@ -49,7 +51,7 @@ export async function auditCluster(
   const breakdown = doubts.find(({ code }) => code === "run-broke");
   const mainDoubt = breakdown ?? (results.verdict === "inconclusive" ? doubts[0] : undefined);
   const hasWorked = breakdown === undefined && hasFaults;
-  if (mainDoubt !== undefined && likely === undefined)
+  if (mainDoubt !== undefined)
     focuses.set(mainDoubt, focusOnEnd(results.timeline.endMs, hasWorked));
   const quotesByOwner = quotesFor(source, arrivals, focuses, originMs);
   const withQuotes = <Owner extends Finding | Doubt>(owner: Owner): Owner => {
@@ -61,10 +63,7 @@ export async function auditCluster(
     ...results,
     risks: results.risks.map(describeRisk),
     steps: results.steps?.map(describeStep),
-    doubts: [
-      ...(likelyLoss ? [describeLikelyLoss(likelyLoss, likely && withQuotes(likely))] : []),
-      ...doubts.map(withQuotes),
-    ],
+    doubts: [...likely, ...doubts.map(withQuotes)],
     findings: findings.map(withQuotes),
     warnings,
     assumptions: results.assumptions.map((each) => describeAssumption(each, remedy)),

@@ -93,7 +93,7 @@ test("run() finds a missing invoice if the consumer does not await its write", a
   const { DATABASE_URL } = await startPostgres(onTestFinished);
   const args = ["test", "--", "invoicing", "--testNamePattern=service dies"];
   const { stderr } = await project.run("npm", args, { folder, env: { DATABASE_URL } });
-  expect(stderr).toMatch(/error \[missing\].*Fix: Commit only after the output is acknowledged/s);
+  expect(stderr).toMatch(/error \[missing\].*Fix: Await each write in your handler/s);
 });
 
 test("the consumer's crash finds duplicates if the table has no unique key", async () => {

@@ -1,4 +1,4 @@
-import { isOnApplication } from "../evidence/cluster-history.ts";
+import { isOnApplication, NODE_EXITS } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { TIMES } from "../common/times.ts";
@@ -25,6 +25,8 @@ import { traitsOf } from "../../../timeline/target-traits.ts";
 const MAX_LIMITED_ATTEMPTS = 11;
 /** The longest that most producers wait before a retry. */
 const USUAL_BACKOFF_MS = 1000;
+/** No client's default retries run out sooner. */
+const MIN_RETRY_SPAN_MS = 5000;
 /** The libraries that limit the number of attempts, but have no equivalent of `delivery.timeout.ms`. */
 const WITHOUT_DEADLINE: ReadonlySet<Library> = new Set([
   "kafkajs",
@@ -202,11 +204,25 @@ function retriesOf(
   // No config is to blame if a producer has retried for minutes.
   if (last.resultMs - (sends[0] ?? last).arrivalMs >= TIMES.deliveryTimeoutMs) return undefined;
   if (sends.length > MAX_LIMITED_ATTEMPTS) return "timed-out";
-  if (sends.length < maxAttempts)
-    return mayHaveTimedOut(evidence, sends, faultBehindFailure(evidence, last))
-      ? "timed-out"
-      : "omitted";
+  const isSooner = sends.length < maxAttempts;
+  if (isSooner && mayHaveTimedOut(evidence, sends, faultBehindFailure(evidence, last)))
+    return "timed-out";
+  if (hasLeaderStayedDown(evidence, last)) return "leader-down";
+  if (isSooner) return "omitted";
   return sends.length > 1 ? "used-up" : "none";
+}
+
+/** Whether a send's partition had no live leader for long enough that its retries can have run out, without a trace in the ledger. */
+function hasLeaderStayedDown({ cluster }: Evidence, send: Send): boolean {
+  const timeMs = send.resultMs + MIN_RETRY_SPAN_MS;
+  const leader = cluster.stateAt(send, timeMs)?.leader ?? send.nodeId;
+  return cluster.faults.some(
+    ({ kind, nodeIds, startMs, endMs }) =>
+      NODE_EXITS.has(kind) &&
+      nodeIds.includes(leader) &&
+      startMs <= send.resultMs + TIMES.recordingLagMs &&
+      timeMs <= (endMs ?? Infinity),
+  );
 }
 
 /** Returns the fault on the application that began before a send's retry was due, or during which the send failed. */

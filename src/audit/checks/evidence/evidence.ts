@@ -1,4 +1,5 @@
 import { CONSOLE_CLIENT_ID } from "../../../intercept/call.ts";
+import { messagesIn } from "../processes/messages.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import type {
   DeleteRecordsEvent,
@@ -129,6 +130,13 @@ export class Evidence {
     return this.logs.all.reduce(
       (count, log) => count + log.recordCount() - (this.#fedOffsets.get(log)?.size() ?? 0),
       0,
+    );
+  }
+
+  /** Whether the application itself, and not its Kafka client, has logged an error between the two times. */
+  hasLoggedError(fromMs: number, toMs: number): boolean {
+    return messagesIn(this.source.runEvents()).some(
+      ({ kind, timeMs }) => kind === "error" && fromMs <= timeMs && timeMs <= toMs,
     );
   }
 

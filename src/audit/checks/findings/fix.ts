@@ -51,14 +51,18 @@ export function clientFix(
   return framework === undefined ? fix : { ...fix, framework };
 }
 
-/** Returns the fix for a group that has committed records before it had processed them. */
-export function commitFix(evidence: Evidence, progress: GroupProgress): Fix {
+/** Returns the fix for a group that has committed records before it had processed them. The `further` changes follow it. */
+export function commitFix(
+  evidence: Evidence,
+  progress: GroupProgress,
+  ...further: ClientChange[]
+): Fix {
   const clientId = consumerOf(progress);
   const hasTimer = timers.get(progress) ?? commitsOnTimer(progress);
   timers.set(progress, hasTimer);
   const isEager = hasTimer && EAGER_COMMITTERS.has(libraryOf(evidence, clientId));
   const change = isEager ? "no-auto-commit" : "commit-after-processing";
-  return clientFix(evidence, clientId, [change]);
+  return clientFix(evidence, clientId, [change, ...further]);
 }
 
 function libraryOf({ clients }: Evidence, clientId: string | null): Library {

@@ -27,6 +27,7 @@ const BY_EVENT: Partial<Record<NonDelivery["event"], GeneralChange>> = {
 const RETRY_LIMITS: Partial<Record<NonNullable<NonDelivery["retries"]>, ClientChange>> = {
   none: "retries",
   "used-up": "retries",
+  "leader-down": "retries",
   "timed-out": "delivery-timeout",
 };
 
@@ -59,19 +60,34 @@ function fixOfExit(
   return clientFix(evidence, clientId, ["flush-on-exit"], "wait-for-ack");
 }
 
+/** A commit that came before the failure is the first mistake, and no number of retries makes up for it. */
 function fixOfFailure(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients): Fix {
-  const { call, releasedBy, retries } = facts;
+  const { call, releasedBy } = facts;
   const { consumer = null, producer = null } = clients;
-  const early = releasedBy === "commit" ? (["commit-after-processing"] as const) : [];
-  if (facts.lastSeen === "transaction") {
-    if (releasedBy === "own-position") return generalFix("position-with-output");
-    return clientFix(evidence, consumer, early, "repeat-transaction");
-  }
+  const early = releasedBy === "commit" ? clients.progress : undefined;
+  if (facts.lastSeen === "transaction") return fixOfRollback(evidence, facts, consumer);
   if (call?.endpoint === SCHEMA_REGISTRY && consumer !== null)
     return clientFix(evidence, consumer, ["retry-schema-lookup"]);
-  if (call !== undefined) return clientFix(evidence, consumer, ["retry-or-stop", ...early]);
+  if (early) return commitFix(evidence, early, call ? "retry-or-stop" : "check-results");
+  if (call !== undefined) return clientFix(evidence, consumer, ["retry-or-stop"]);
+  return clientFix(evidence, producer, changesAfterFailedSend(facts));
+}
+
+function fixOfRollback(
+  evidence: Evidence,
+  { releasedBy }: NonDelivery,
+  consumer: string | null,
+): Fix {
+  if (releasedBy === "own-position") return generalFix("position-with-output");
+  const early = releasedBy === "commit" ? (["commit-after-processing"] as const) : [];
+  return clientFix(evidence, consumer, early, "repeat-transaction");
+}
+
+/** Any number of retries can run out, so a config comes first only for a producer that has made none. */
+function changesAfterFailedSend({ retries }: NonDelivery): ClientChange[] {
   const limit = retries && RETRY_LIMITS[retries];
-  return clientFix(evidence, producer, [...(limit ? [limit] : []), "check-results", ...early]);
+  if (limit === undefined) return ["check-results"];
+  return retries === "none" ? [limit, "check-results"] : ["check-results", limit];
 }
 
 function fixOfDrop(evidence: Evidence, facts: NonDelivery): Fix {

@@ -8,7 +8,7 @@ export class Completion {
   #hasEndedByItself = false;
   readonly #work: Work;
   readonly #breakdowns: Breakdown[] = [];
-  #interruption: LivenessDoubt | null = null;
+  readonly #interruptions: LivenessDoubt[] = [];
   #notReady: string | null = null;
   #isStopping = false;
   #exit: ApplicationExitEvent | null = null;
@@ -34,7 +34,8 @@ export class Completion {
       this.#breakdowns.push({ cause: "setup-failed", step, action, error, timeoutMs });
     } else if (event.kind === "interruption") {
       this.#isStopping = true;
-      if (!event.isRegularEnd) this.#interruption = { code: "interrupted", signal: event.signal };
+      if (!event.isRegularEnd)
+        this.#interruptions.push({ code: "interrupted", signal: event.signal });
     } else if (event.kind === "application-exit") {
       this.#exit = event;
       this.#hasEndedByItself = !this.#isStopping;
@@ -46,7 +47,7 @@ export class Completion {
     const exit = this.#exit;
     const { run, traffic } = this.#work;
     const breakdowns = [...this.#breakdowns];
-    const doubts: LivenessDoubt[] = this.#interruption === null ? [] : [this.#interruption];
+    const doubts = [...this.#interruptions];
     for (const { name } of traffic.unusedGroups) doubts.push({ code: "unused-group", group: name });
     if (exit !== null && exit.code !== 0 && !this.#isExitExcused())
       breakdowns.push({ cause: "application-failed", status: exit.status });
@@ -71,7 +72,7 @@ export class Completion {
     const { run, deliveries } = this.#work;
     if (deliveries.irregular.givenUpAt !== null) return true;
     if (this.#hasEndedByItself) return false;
-    return this.#interruption !== null || (run.isService && deliveries.sinks.length > 0);
+    return this.#interruptions.length > 0 || (run.isService && deliveries.sinks.length > 0);
   }
 
   #idleness(): Idleness {

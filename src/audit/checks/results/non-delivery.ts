@@ -43,6 +43,9 @@ export const EVENTS = {
 type Ending = (typeof ENDINGS)[number];
 export const ENDINGS = ["committed", "dropped", "exited", "looping", "crashing", "silent"] as const;
 
+/** `leader-down` stands for retries that no broker can have seen. */
+type RetryEnd = "not-retriable" | "none" | "used-up" | "timed-out" | "omitted" | "leader-down";
+
 /** How a record failed to arrive. Records with equal facts share a finding, so these include no times or ids. */
 export interface NonDelivery {
   readonly lastSeen: LastSeen;
@@ -55,7 +58,7 @@ export interface NonDelivery {
   /** Kafka's name of the error, an HTTP status or an SQLSTATE. */
   readonly error?: string | null | undefined;
   /** Why a producer made no further attempt, as far as its requests show. */
-  readonly retries?: "not-retriable" | "none" | "used-up" | "timed-out" | "omitted" | undefined;
+  readonly retries?: RetryEnd | undefined;
   readonly variant?: IrregularVariant | undefined;
   /**
    * Why the record could not be delivered again after the failure or exit: the application had already committed its

@@ -9,6 +9,7 @@ import type { Principle } from "../../checks/verdict/principle.ts";
 
 // The words for each change. A change is listed only if it has repaired an application of the corpus, which
 // test/unit/audit/report/advice/advice-evidence.test.ts names. A config's name appears only if that library's source has it.
+// Each text begins with the mistake. Changes that make the same point share its sentence, which a fix then has only once.
 
 /** How one library makes a change. */
 export interface Recipe {
@@ -16,10 +17,8 @@ export interface Recipe {
   readonly configs?: Readonly<Record<string, string>>;
   /** Sentences that follow the configs, or replace them. */
   readonly text?: string;
-  /** When the configs are needed, if the requests do not show it. They then follow the text. */
+  /** The words that lead to the configs, if the requests do not show that they are needed. */
   readonly condition?: string;
-  /** The change that the application needs once the configs are set. */
-  readonly sequel?: string;
 }
 
 /** The words for a change. `unknown` has Kafka's names, and serves each library that is not listed. A framework's words come first. */
@@ -33,18 +32,22 @@ type ConfigRow = Row & Record<Library, Recipe>;
 
 const FIVE_MINUTES_MS = "300000";
 const MAX_INT = "2147483647";
-const COMMIT_LATER =
-  "Commit only after the output is acknowledged, and only up to the lowest unfinished offset, also at a shutdown or a rebalance.";
+const ONLY_AFTER_OUTPUT =
+  "only after the output is acknowledged, and only up to the lowest unfinished offset, also at a shutdown or a rebalance.";
+const COMMIT_LATER = `Commit ${ONLY_AFTER_OUTPUT}`;
+const UNFINISHED =
+  "A record is unfinished while it waits in a batch or a queue in memory, in another thread, or in a call that is not awaited.";
+const AWAIT_WRITES =
+  "Await each write in your handler (eachMessage or eachBatch), and do not swallow its error: kafkajs commits a record when the handler returns, and delivers it again if the handler throws.";
+const SEND_AGAIN =
+  "When a send fails, send it again, or stop before its input is committed or acknowledged.";
 const SKIP_BY_ID = "Give each record a unique id by which consumers can skip duplicates.";
 /** Older versions reject a config that they do not know. */
 const NEEDS_KAFKA_PYTHON_2_2 = "That needs kafka-python 2.2 or later.";
 const WAIT_IF_IDEMPOTENT =
   "If the producer is idempotent, wait for each send to a partition before you start the next.";
-/** No number of retries prevents this loss (kafkajs#1798). */
-const ONE_PARTITION_PER_SEND = `Give each send() the records of one partition only: kafkajs can resolve a send() although one of its partitions has failed. ${WAIT_IF_IDEMPOTENT}`;
 /** The retries of one send() all go to the same broker, so more of them only stall the producer while it is down. */
-const SEND_AGAIN =
-  "When send() rejects, call it again with the same messages. Raising retries does not help after a broker has crashed.";
+const RETRIES_DO_NOT_HELP = `${SEND_AGAIN} Raising retries does not help after a broker has crashed.`;
 
 /** The Java client's configs, also with the prefixes under which Kafka Streams and Kafka Connect pass them on. */
 function java(scope: Row["scope"], configs: Record<string, string>, text = "") {
@@ -70,14 +73,14 @@ function set(name: string, value: string, text = ""): Recipe {
 /** An application's own timer looks the same on the wire as auto-commit. */
 function noAutoCommit(name: string, value: string): Recipe {
   return {
-    ...set(name, value, COMMIT_LATER),
-    condition: "If auto-commit is on",
-    sequel: "Then commit in your own code.",
+    ...set(name, value, `Commit in your own code, ${ONLY_AFTER_OUTPUT} ${UNFINISHED}`),
+    condition:
+      "The group commits on a timer, also past records that are unfinished. If that is auto-commit",
   };
 }
 
 const RETRY_OR_STOP =
-  "Check the result of each call. When one fails, retry it until it succeeds, or stop the process. Do not skip the record, not even after many attempts: a later commit would pass it.";
+  "Do not swallow the error of a failed call: retry it until it succeeds, or stop the process. Do not skip the record, not even after many attempts: a later commit would pass it.";
 const SKIPS_EVERY_ERROR =
   "That covers every error of the deserializer, so retry a transient one, such as an outage of the schema registry. " +
   "If your own code parses the record, catch the error there.";
@@ -103,7 +106,7 @@ const COMMIT_AFTER_PROCESSING = {
   scope: "consumer",
   spring: { text: SPRING_WAITS },
   camel: {
-    text: `${COMMIT_LATER} Finish the work inside the route, without seda: or wireTap(), and call a manual commit() only as its last step.`,
+    text: `Finish the work inside the route, without seda: or wireTap(). ${CAMEL_COMMITS}`,
   },
   faststream: {
     text: "Await the work inside the handler, and use an ack_policy other than ACK_FIRST, with max_workers=1.",
@@ -112,14 +115,14 @@ const COMMIT_AFTER_PROCESSING = {
     configs: CELERY_IN_TURN,
     text: "On Kafka, acknowledging one task commits all that the worker has received, so it must take one at a time.",
   },
-  unknown: { text: COMMIT_LATER },
+  unknown: {
+    text: `${COMMIT_LATER} ${UNFINISHED} Auto-commit, if it is on, passes a record once it is polled.`,
+  },
   streams: { text: "Finish the work on a record before its processor returns." },
   connect: { text: "Let the task's preCommit return only the offsets that it has written." },
-  librdkafka: {
-    text: `${COMMIT_LATER} Auto-commit, if it is on, passes a record once it is polled.`,
+  kafkajs: {
+    text: `${AWAIT_WRITES} If you commit by hand, or keep records in a batch or a queue in memory, commit ${ONLY_AFTER_OUTPUT}`,
   },
-  "franz-go": { text: COMMIT_LATER },
-  kafkajs: { text: `${COMMIT_LATER} Await the work inside eachMessage or eachBatch.` },
   platformatic: {
     text: `${COMMIT_LATER} With autocommit: false, call message.commit() when the work is done.`,
   },
@@ -165,8 +168,8 @@ export const CLIENT_CHANGES = {
     librdkafka: {
       configs: { "message.send.max.retries": MAX_INT, "message.timeout.ms": FIVE_MINUTES_MS },
     },
-    kafkajs: set("retry.retries", "30", ONE_PARTITION_PER_SEND),
-    platformatic: { text: SEND_AGAIN },
+    kafkajs: { configs: { "retry.retries": "60", "retry.maxRetryTime": "1000" } },
+    platformatic: { text: RETRIES_DO_NOT_HELP },
     sarama: set("Producer.Retry.Max", "3000"),
     "kafka-go": set("MaxAttempts", "300"),
     "franz-go": {
@@ -180,9 +183,9 @@ export const CLIENT_CHANGES = {
   "delivery-timeout": {
     ...java("producer", { "delivery.timeout.ms": FIVE_MINUTES_MS }),
     librdkafka: set("message.timeout.ms", FIVE_MINUTES_MS),
-    kafkajs: { text: `When a send is rejected, send its records again. ${ONE_PARTITION_PER_SEND}` },
-    platformatic: { text: SEND_AGAIN },
-    sarama: { text: "When the producer returns an error, send that message again." },
+    kafkajs: { text: SEND_AGAIN },
+    platformatic: { text: RETRIES_DO_NOT_HELP },
+    sarama: { text: SEND_AGAIN },
     "kafka-go": { text: "Call WriteMessages with a context that outlasts a failover." },
     "franz-go": {
       text: "Remove kgo.RecordDeliveryTimeout, and produce with a context that outlasts a failover.",
@@ -193,9 +196,8 @@ export const CLIENT_CHANGES = {
 
   "check-results": {
     scope: "producer",
-    unknown: {
-      text: "Check the result of every send. When one fails, send it again, or stop before its input is committed or acknowledged.",
-    },
+    unknown: { text: `Check the result of every send. ${SEND_AGAIN}` },
+    kafkajs: { text: `Do not ignore a send() that rejects. ${SEND_AGAIN}` },
   },
 
   "flush-on-exit": {
@@ -253,7 +255,6 @@ export const CLIENT_CHANGES = {
   /** Replaces `commit-after-processing` for a consumer that commits on a timer. */
   "no-auto-commit": {
     ...COMMIT_AFTER_PROCESSING,
-    unknown: { text: COMMIT_LATER },
     java: noAutoCommit("enable.auto.commit", "false"),
     librdkafka: noAutoCommit("enable.auto.commit", "false"),
     "franz-go": {
@@ -261,7 +262,7 @@ export const CLIENT_CHANGES = {
     },
     "kafka-python": noAutoCommit("enable_auto_commit", "False"),
     aiokafka: noAutoCommit("enable_auto_commit", "False"),
-    spring: { ...noAutoCommit("enable.auto.commit", "false"), text: SPRING_WAITS, sequel: "" },
+    spring: { ...noAutoCommit("enable.auto.commit", "false"), text: SPRING_WAITS },
     camel: { configs: CAMEL_MANUAL_COMMIT, text: CAMEL_COMMITS },
     faststream: {
       configs: FASTSTREAM_NACKS,
@@ -290,11 +291,7 @@ export const CLIENT_CHANGES = {
       configs: CELERY_IN_TURN,
       text: "Retry the call inside the task until it succeeds. A task that fails is acknowledged, and on Kafka later tasks commit past a retry that waits for its countdown.",
     },
-    kafkajs: {
-      text:
-        "Await the call inside eachMessage or eachBatch, and do not catch its error: kafkajs then leaves the offset uncommitted, " +
-        "and delivers the record again. Exit on a CRASH event whose restart is false.",
-    },
+    kafkajs: { text: `${AWAIT_WRITES} Exit on a CRASH event whose restart is false.` },
   },
   /** For a consumer that has gone past a record whose schema it could not fetch. */
   "retry-schema-lookup": {
@@ -402,14 +399,20 @@ const BEFORE_IDEMPOTENCE = {
   aiokafka:
     "Await the future of every send(), and replace the producer when one fails: with idempotence, aiokafka's later sends then fail too, and a transaction still commits.",
 };
+/** No number of retries prevents this loss (kafkajs#1798). */
+const BEFORE_RETRYING = `Also give each send() the records of one partition only: kafkajs can resolve a send() although one of its partitions has failed. ${WAIT_IF_IDEMPOTENT}`;
 const BEFORE_SENDING_OFFSETS =
   "From librdkafka 2.10 on, give a transactional producer metadata.recovery.strategy=none, or send_offsets_to_transaction() can hang after an outage.";
 const BEFORE_CATCHING =
   "Parse each record in your own code, not in a deserializer, after whose exception the consumer can drop valid records or hang.";
-const BEFORE_READ_COMMITTED =
-  'On a compacted topic, be ready to seek past the error "Control batch did not contain any records", at which aiokafka stops under read_committed.';
+const BEFORE_READ_COMMITTED = {
+  aiokafka:
+    'On a compacted topic, be ready to seek past the error "Control batch did not contain any records", at which aiokafka stops under read_committed.',
+  "kafka-go":
+    "That is not enough in 0.4.51, whose Reader delivers aborted records at any level (kafka-go#1332).",
+};
 const BEFORE_UPGRADE =
-  "Set auto_offset_reset=earliest on the consumer: aiokafka 0.13 and later can ignore the committed offsets when the coordinator moves.";
+  "With that, set auto_offset_reset=earliest on the consumer: aiokafka 0.13 and later can ignore the committed offsets when the coordinator moves.";
 
 /** The changes that lead into a known bug of a library, and what avoids it. precautions.test.ts compares each bug with the advice. */
 export const PRECAUTIONS: readonly [Fix["changes"], Partial<Record<Library, string>>][] = [
@@ -417,7 +420,8 @@ export const PRECAUTIONS: readonly [Fix["changes"], Partial<Record<Library, stri
   [["transactions", "offsets-in-transaction"], { librdkafka: BEFORE_SENDING_OFFSETS }],
   [["set-aside-invalid", "retry-schema-lookup"], { aiokafka: BEFORE_CATCHING }],
   [["set-aside-invalid", "retry-schema-lookup"], { "kafka-python": BEFORE_CATCHING }],
-  [["read-committed"], { aiokafka: BEFORE_READ_COMMITTED }],
+  [["read-committed"], BEFORE_READ_COMMITTED],
+  [["retries", "delivery-timeout"], { kafkajs: BEFORE_RETRYING }],
   [["upgrade"], { aiokafka: BEFORE_UPGRADE }],
 ];
 

@@ -19,29 +19,31 @@ export const UPGRADE_ADVICE =
 const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
 const NO_TESTED_CHANGE = "There is no tested fix for this cause, only a general rule.";
 
-/** Puts a fix into the words of the client's library, such as "Set acks=all on the producer." `principle` is that of its finding. */
+/**
+ * Puts a fix into the words of the client's library, such as "Set acks=all on the producer." The changes keep their order,
+ * and the library's traps follow them. `principle` is that of its finding.
+ */
 export function describeFix(fix: Fix, principle?: Principle): Advice {
   if (fix.changes.length === 0 && principle !== undefined)
     return { ...fix, text: `${NO_TESTED_CHANGE} ${GENERAL_RULES[principle]}`, configs: [] };
   const library = fix.library ?? "unknown";
   const recipes = fix.changes.map((change) => recipeOf(change, library, fix.framework));
-  const configs = recipes.flatMap(({ scope, configs: values = {} }) =>
-    Object.entries(values).map(([name, value]) => ({ scope, name, value })),
+  const named = recipes.flatMap(({ scope, configs: values = {} }) =>
+    Object.entries(values).map(([name, value]) => [name, { scope, name, value }] as const),
   );
+  const configs = [...new Map(named).values()];
   const condition = recipes.find((recipe) => recipe.condition !== undefined)?.condition;
   const verb = condition === undefined ? "Set" : `${condition}, set`;
   const settings = [
     describeConfigs(verb, configs, CONFIG_PLACES[fix.framework ?? library]),
     library === "unknown" && configs.some(({ scope }) => scope !== "topic") ? UNKNOWN_LIBRARY : "",
-    ...recipes.map(({ sequel = "" }) => sequel),
   ];
-  const texts = recipes.map(({ text = "" }) => text);
-  const sentences = condition === undefined ? [...settings, ...texts] : [...texts, ...settings];
+  const texts = recipes.flatMap(({ configs: own, text = "" }) => [...(own ? settings : []), text]);
   const precautions = PRECAUTIONS.map(([changes, words]) =>
     changes.some((each) => fix.changes.includes(each)) ? (words[library] ?? "") : "",
   );
-  const text = [...precautions, ...sentences].filter((sentence) => sentence !== "").join(" ");
-  return { ...fix, text, configs };
+  const sentences = [...texts, ...precautions].flatMap((text) => text.split(/(?<=\.) /));
+  return { ...fix, text: [...new Set(sentences.filter(Boolean))].join(" "), configs };
 }
 
 /** `clientPlace` replaces "on the producer" and "on the consumer". */

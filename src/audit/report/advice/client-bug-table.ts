@@ -1,5 +1,7 @@
 // The reported bugs of client libraries and frameworks, each with the evidence that a timeline must have for it.
+// A bug matches only if neither a mistake of the application nor a config explains that evidence as well.
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import { TIMES } from "../../checks/common/times.ts";
 import { hasFailed } from "../../checks/processes/calls.ts";
 import { type Fix, type Framework, type Library, stallsOf } from "../../checks/results/cause.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
@@ -41,6 +43,7 @@ const TRANSACTION_APIS = new Set([
 const STUDY = "see Holdfast's repository, at docs/studies/client-bugs.md";
 const FOLLOW_UP_MS = 2_000;
 const NODE_FAULTS = new Set(["kill", "power-off", "stop"]);
+const EVICTIONS = new Set(["expire-member", "application-freeze"]);
 
 export const CLIENT_BUGS: readonly ClientBug[] = [
   {
@@ -137,7 +140,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     source: "https://github.com/segmentio/kafka-go/issues/1332",
     symptom: "The Reader delivers aborted records at any IsolationLevel.",
     workaround: [],
-    matches: ({ kind, cause }) => kind === "aborted-read" && cause.code !== "abort-marker-lost",
+    matches: ({ cause }) => cause.code === "aborted-not-dropped",
   },
   {
     library: "kafkajs",
@@ -156,14 +159,17 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     symptom:
       "If a leader moves during a send() to several partitions, the retry can leave out the partition that has failed, and the send() resolves.",
     workaround: ["one-partition-per-send", "check-results"],
-    matches: ({ cause, clientId, topic, partition }, _, evidence) =>
+    matches: ({ cause, clientId, topic, partition, startMs, endMs }, _, evidence) =>
       "retries" in cause &&
-      cause.retries !== undefined &&
+      cause.releasedBy !== "commit" &&
+      (cause.retries === "omitted" || cause.retries === "none") &&
       // A leader that is killed sends no response.
       (cause.error === "NOT_LEADER_OR_FOLLOWER" || cause.event === "no-response") &&
       skippablePartitionsOf(evidence, clientId).some(
         (log) => log.topic === topic && log.partition === partition,
-      ),
+      ) &&
+      // The application learns nothing of this bug, so an error of its own points at a send() that has rejected.
+      !evidence.hasLoggedError(startMs, endMs + TIMES.complaintMs),
   },
   {
     library: "aiokafka",
@@ -186,8 +192,12 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     source: "https://github.com/faust-streaming/faust/issues/502",
     symptom: "A rebalance discards the acknowledgements since the last commit.",
     workaround: [],
-    matches: ({ cause }) =>
-      "between" in cause && cause.between === "rebalance" && cause.isCommitted === false,
+    // A member that was evicted cannot commit with any client.
+    matches: ({ cause, fault }) =>
+      "between" in cause &&
+      cause.between === "rebalance" &&
+      cause.isCommitted === false &&
+      !EVICTIONS.has(fault?.kind ?? ""),
   },
   {
     library: "aiokafka",
@@ -209,23 +219,16 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
   },
   {
     library: "librdkafka",
-    framework: "celery",
-    versions: "seen with kombu 5.7.0",
-    source: `${STUDY}#celery-commit-past-running-task`,
-    symptom:
-      "Even with task_acks_late, the commit of one task passes those that are still running.",
-    matches: ({ cause }) => cause.code === "exited-after-commit",
-  },
-  {
-    library: "librdkafka",
     framework: "quix",
     versions: "seen in 3.28.1",
     source: `${STUDY}#quix-lost-partitions-committed`,
     symptom:
       "An instance that has lost its partitions still commits their output after it has rejoined.",
     workaround: [],
-    matches: ({ kind, fault, clientId }, _, { producers }) =>
+    // No transaction covers an output outside Kafka.
+    matches: ({ kind, fault, clientId, topic }, _, { producers }) =>
       kind === "duplicated" &&
+      topic !== null &&
       fault?.kind === "expire-member" &&
       producers.ofClient(clientId).some(({ isTransactional }) => isTransactional),
   },

@@ -13,6 +13,8 @@ import type { Report } from "../model/reporter.ts";
 export function clientBugOf(evidence: Evidence, finding: CodedFinding): ClientBug | undefined {
   const { clients } = evidence;
   for (const { clientId, requests } of suspectsOf(evidence, finding)) {
+    // A consumer that has left its group does not hang: the application has closed it, or has stopped polling.
+    if (requests.at(0)?.api === "LeaveGroup") continue;
     const bug = CLIENT_BUGS.find(
       (each) =>
         each.library === clients.libraryOf(clientId) &&

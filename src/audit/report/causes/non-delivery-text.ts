@@ -54,6 +54,7 @@ const RETRIES: Readonly<Record<NonNullable<NonDelivery["retries"]>, string>> = {
   none: ", and the producer did not retry it",
   "used-up": ", and the producer ran out of retries or of time",
   "timed-out": ", and a deadline probably ended the producer's retries",
+  "leader-down": ", and the leader stayed down, so the send probably failed after its last retry",
   omitted: ", and the producer gave up sooner than it did for other records",
 };
 

@@ -115,13 +115,13 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
   }),
 };
 
-/** Returns the sentences that precede the cause of absent records if a sink may show only its first page, or else "". */
+/** Returns the sentences that follow the cause of absent records if a sink may show only its first page, or else "". */
 export function describePaging({ kind, tally }: TalliedFinding, arrivals: Arrivals | null): string {
   const sink = arrivals
     ?.sinksAtLimit()
     .find(({ name }) => kind === "stalled" || tally.incident.missingFrom?.includes(name) === true);
   if (sink === undefined) return "";
-  return `Paging is a possible cause: ${sink.name} stayed at ${countOf(sink.arrivalCount, "output")} while input went on. If it returns only one page, make it list all rows. Otherwise: `;
+  return ` Paging is another possible cause: ${sink.name} stayed at ${countOf(sink.arrivalCount, "output")} while input went on. If it returns only one page, make it list all rows.`;
 }
 
 function describeUnawaited(count: number, stuckAt: IrregularVariant | undefined): Doubt {

@@ -252,6 +252,5 @@ export function describeLikelyLoss(loss: LikelyFinding, example: Finding | undef
     code: "interrupted",
     reason: `${describeLikelyFinding(loss)}. ${example?.cause ?? ""}`.trim(),
     remedy: example?.fix.text ?? "Run it again, and let it wait for these records.",
-    ...(example?.quotes && { quotes: example.quotes }),
   };
 }

@@ -63,21 +63,25 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   onWait("a sample of the application's requests");
   const startMs = state.nowMs;
   await state.until((nowMs) => hasSample(deliveries, nowMs - startMs), signal);
-  noteSlowFlush(dependencies, startMs);
+  await noteSlowFlush(dependencies, startMs);
   return true;
 }
 
-/** A slow start delays the first output too, but only a batcher keeps the input waiting that follows it. */
-function noteSlowFlush(
-  { state, tracker: { deliveries }, onSlowFlush }: BaselineDependencies,
+/** A slow start or a busy machine delays the first output too, but only a batcher then goes without output again. */
+async function noteSlowFlush(
+  { state, tracker: { deliveries }, signal, onSlowFlush }: BaselineDependencies,
   firstOutputMs: number,
-): void {
-  const { acceptedMs, source } = deliveries;
-  const [oldest = -1] = deliveries.pendingInputs();
+): Promise<void> {
+  const { acceptedMs, source, expectedSinks } = deliveries;
   const firstFetchMs = state.traffic.firstFetchesMs.get(source?.topic ?? "") ?? 0;
   const flushMs = firstOutputMs - Math.max(firstFetchMs, acceptedMs[0] ?? Infinity);
-  const isHeld = state.nowMs - (acceptedMs[oldest] ?? Infinity) >= TIMES.outputSpreadMs;
-  if (isHeld && flushMs >= TIMES.maxOutputGapMs) onSlowFlush?.(flushMs);
+  if (flushMs < TIMES.maxOutputGapMs) return;
+  const flushedMs = firstOutputMs + TIMES.outputSpreadMs;
+  const isHeld = (): boolean =>
+    deliveries.pendingInputs().length > 0 &&
+    expectedSinks.some(({ grownMs }) => grownMs <= flushedMs);
+  await state.until((nowMs) => !isHeld() || nowMs >= flushedMs + TIMES.maxOutputGapMs, signal);
+  if (isHeld() && !signal.aborted) onSlowFlush?.(flushMs);
 }
 
 /**

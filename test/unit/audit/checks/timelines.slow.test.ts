@@ -83,7 +83,7 @@ test("every report of an interrupted run keeps the likely finding, with its caus
     for (const text of [screen, ...files.map((render) => render(report))]) {
       expect(text).not.toContain("BROKEN");
       expect(text.replaceAll(/\s+/g, " ")).toMatch(
-        /Likely finding: 13 accepted records missing after dependency-error.* failed with 503.* eachMessage/,
+        /Likely finding: 13 accepted records missing after dependency-error.* failed with 503.*Await each write/,
       );
     }
   }

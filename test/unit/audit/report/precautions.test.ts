@@ -25,15 +25,12 @@ const REPORTED: Record<string, Exposure[]> = {
   "faststream-list-offsets-at-old-leader": [],
   "faststream-heartbeat-error-repeats": [],
   "faust-offset-fetch-error": IGNORED_COMMITS,
-  "1332": [],
+  "1332": [["kafka-go", ["read-committed"], /not enough/]],
   "nestjs-overlapping-aborted-transactions": [],
   "1798": SKIPPED_PARTITION,
   "177": [["aiokafka/faust", ["transactions"], /Do not rely on exactly_once/]],
   "502": [],
   "faust-commit-past-failed-send": [["aiokafka", ["idempotence"], /replace the producer/]],
-  "celery-commit-past-running-task": [
-    ["librdkafka/celery", ["commit-after-processing", "no-auto-commit", "retry-or-stop"], /"solo"/],
-  ],
   "quix-lost-partitions-committed": [],
   "spring-kafka-commit-timeout": [],
   "otel-collector-paused-after-rebalance": [],
@@ -51,7 +48,9 @@ const REPRODUCED: Record<string, Exposure[]> = {
   "bytewax-sink-ignores-errors": [],
   "kafka-python-poll-spins": [["kafka-python", PARSING, /not in a deserializer/]],
   "kafkajs-overlapping-aborted-transactions": [],
-  "kombu-commit-past-running-task": [],
+  "kombu-commit-past-running-task": [
+    ["librdkafka/celery", ["commit-after-processing", "no-auto-commit", "retry-or-stop"], /"solo"/],
+  ],
   "quix-backpressure-drops-buffer": [],
   "quix-lost-partitions-committed": [],
   "spring-kafka-commit-timeout": [],
@@ -65,7 +64,7 @@ const TRAPS: Record<string, Exposure[]> = {
     [
       "kafkajs",
       ["idempotence", "transactions"],
-      /^With idempotence .* Give each record a key or a partition/,
+      /With idempotence .* Give each record a key or a partition/,
     ],
     [
       "kafkajs",

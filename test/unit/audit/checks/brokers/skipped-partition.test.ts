@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Script } from "../support/script.ts";
+import { ScriptedRun } from "../support/scripted-run.ts";
 
 const clientId = "kafkajs";
 
@@ -61,3 +62,25 @@ test.each([
     expect(findings.map(({ fix }) => fix.changes)).toEqual([[change, "check-results"]]);
   },
 );
+
+describe("a write that kafkajs drops at a leader change is not blamed on its bug", () => {
+  test("if the leader stayed down for as long as the default retries last", async () => {
+    const script = writeTo([0, 1]);
+    script.send(["dropped"], { clientId, result: "no-response" });
+    script.fault("kill", [1], { durationMs: 30_000 });
+    script.wait(10_000);
+    script.elect(2);
+    const { findings } = await writeTo([0, 1], script).audit();
+    expect(findings.map(({ fix }) => fix.changes)).toEqual([["check-results", "retries"]]);
+  });
+
+  test("if the application has logged an error", async () => {
+    const script = writeTo([0, 1]);
+    script.send(["dropped"], { clientId, result: "NOT_LEADER_OR_FOLLOWER" });
+    const run = new ScriptedRun({ source: null }, script.wait(100));
+    run.append({ kind: "output", process: "application", stream: "stderr", text: "Send failed" });
+    script.elect(2);
+    const { findings } = await writeTo([0, 1], script).audit({ runEvents: run.events });
+    expect(findings.map(({ fix }) => fix.changes)).toEqual([["retries", "check-results"]]);
+  });
+});

@@ -6,6 +6,8 @@ import { describeFix } from "../../../../../src/audit/report/advice/advice.ts";
 import { CLIENT_CHANGES, recipeOf } from "../../../../../src/audit/report/advice/advice-table.ts";
 import { Evidence } from "../../../../../src/audit/checks/evidence/evidence.ts";
 import { clientFix, commitFix } from "../../../../../src/audit/checks/findings/fix.ts";
+import { fixOf } from "../../../../../src/audit/checks/findings/principles.ts";
+import type { NonDelivery } from "../../../../../src/audit/checks/results/non-delivery.ts";
 import { auditCluster } from "../../../../../src/audit/report/audit.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../../timelines/fixture.ts";
 import { Script } from "../support/script.ts";
@@ -118,12 +120,56 @@ describe("the client library", () => {
   });
 });
 
-test.each(["retries", "delivery-timeout"] as const)(
-  "the advice %s warns of kafkajs's loss of one partition of a send",
-  (change) => {
-    expect(recipeOf(change, "kafkajs").text).toContain("one partition only");
-  },
-);
+describe("a fix", () => {
+  const FAILED_SEND = { api: "Produce", retries: "used-up" } as const;
+  const FAILED_CALL = { call: { endpoint: "SHOP_URL", operation: "POST" } };
+
+  /** Returns the fix for a record whose write has failed, and that a consumer with this client id has committed. */
+  function textOf(clientId: string, facts: Partial<NonDelivery>): string {
+    const script = new Script();
+    script.sendUnique(1);
+    script.join();
+    script.fetch(0, 0);
+    script.commit(1);
+    const evidence = new Evidence(script.source());
+    const [progress] = evidence.consumers.progressOn(evidence.logs.all[0]!, evidence.transactions);
+    const failure = { lastSeen: "write", event: "error", ending: "committed", ...facts } as const;
+    const clients = {
+      consumer: clientId,
+      producer: clientId,
+      progress: { ...progress!, clientId },
+    };
+    return describeFix(fixOf(evidence, failure, clients)).text;
+  }
+
+  test.for([FAILED_SEND, FAILED_CALL])(
+    "begins with the missing await if the commit came before the failure: %j",
+    (facts) => {
+      const text = textOf("kafkajs", { ...facts, releasedBy: "commit" });
+      expect(text).toMatch(/^Await each write/);
+      expect(text.match(/eachMessage/g)).toHaveLength(1);
+      expect(text).not.toMatch(/retries|one partition/);
+    },
+  );
+
+  test.for([
+    ["kafkajs", FAILED_SEND, /^Do not ignore a send\(\) that rejects.* retry\.retries=60 /],
+    ["kafkajs", FAILED_CALL, /^Await each write [^.]* do not swallow its error/],
+    ["rdkafka", FAILED_SEND, /^Check the result of every send/],
+    ["rdkafka", FAILED_CALL, /^Do not swallow the error/],
+  ] as const)("for %s begins with the ignored failure %j", ([clientId, facts, words]) => {
+    expect(textOf(clientId, facts)).toMatch(words);
+  });
+
+  test.for([
+    ["librdkafka", "celery", ["no-auto-commit", "retry-or-stop"], /task_acks_late/g],
+    ["aiokafka", "faststream", ["no-auto-commit", "retry-or-stop"], /NACK_ON_ERROR/g],
+    ["java", "camel", ["commit-after-processing", "retry-or-stop"], /commit\(\)/g],
+    ["platformatic", undefined, ["check-results", "retries"], /again/g],
+  ] as const)("for %s in %s says once what %j share", ([library, framework, changes, words]) => {
+    expect(describeFix({ changes, library, framework }).text.match(words)).toHaveLength(1);
+  });
+});
 
 describe("what the requests show", () => {
   test.each([
@@ -135,13 +181,13 @@ describe("what the requests show", () => {
     expect(configsOf(await adviceOf(script))).toEqual(configs);
   });
 
-  test("kafkajs is told to give its records a key before it is told to be idempotent", async () => {
+  test("kafkajs is told to give its records a key when it is told to be idempotent", async () => {
     const script = new Script();
     duplicate(script, "kafkajs");
     const { findings, warnings } = await script.audit();
     const warning = warnings.find(({ code }) => code === "no-idempotence");
     for (const { text } of [findings[0]!.fix, warning!.fix!])
-      expect(text).toMatch(/Give each record a key or a partition.* Set idempotent=true/);
+      expect(text).toMatch(/^Set idempotent=true.* Give each record a key or a partition/);
   });
 
   test("a record that is missing behind a truncation gets the rule for a skip, not for an early commit", async () => {
@@ -237,10 +283,10 @@ describe("what the requests show", () => {
     const [progress] = evidence.consumers.progressOn(evidence.logs.all[0]!, evidence.transactions);
     const advice = describeFix(commitFix(evidence, progress!));
     expect(configsOf(advice)).toEqual(configs);
-    expect(advice.text).toMatch(/^Commit only after .* lowest unfinished offset/);
+    expect(advice.text).toMatch(/only after .* lowest unfinished offset.* a batch or a queue/);
     for (const config of configs)
       expect(advice.text).toContain(
-        `If auto-commit is on, set ${config} on the consumer. Then commit in your own code.`,
+        `If that is auto-commit, set ${config} on the consumer. Commit in your own code`,
       );
   });
 });

@@ -307,7 +307,7 @@ describe("an id in a stored record", () => {
     const { verdict, findings } = await run.stopAndAudit();
     expect(verdict).toBe("failed");
     expect(
-      findings[0]!.cause.includes(`Paging is a possible cause: ${sink} stayed at 2 outputs`),
+      findings[0]!.cause.includes(`Paging is another possible cause: ${sink} stayed at 2 outputs`),
     ).toBe(isNamed);
   });
 

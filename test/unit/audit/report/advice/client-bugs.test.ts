@@ -55,6 +55,7 @@ test.each([
   [PYTHON, "rebalance", ["OffsetFetch NOT_COORDINATOR", "Heartbeat"], "5586"],
   [PYTHON, "rebalance", ["OffsetFetch NOT_COORDINATOR", "OffsetFetch"], undefined],
   [PYTHON, "rebalance", ["OffsetFetch NOT_COORDINATOR", "restart"], undefined],
+  [PYTHON, "rebalance", ["OffsetFetch NOT_COORDINATOR", "LeaveGroup"], undefined],
   ["sarama 1.45", "rebalance", ["OffsetFetch NOT_COORDINATOR"], undefined],
   [PYTHON, "power-off", ["EndTxn", "AddOffsetsToTxn", "Heartbeat"], "5511"],
   [PYTHON, "power-off", ["AddOffsetsToTxn", "TxnOffsetCommit"], undefined],
@@ -137,7 +138,6 @@ test("one oversized record does not hide a bug that has no tested fix", async ()
 });
 
 test.for([
-  ["kafka-go-read-uncommitted", "kafka-go/issues/1332", ""],
   ["kafka-go-read-committed", "kafka-go/issues/1332", ""],
   ["kafkajs-overlapping-aborts", "#nestjs-overlapping", ""],
   ["aiokafka-heartbeat-error", "#faststream-heartbeat", "resume-or-exit"],
@@ -180,14 +180,41 @@ test("a finding that matches names the bug as a possible cause, and advises its 
   expect(finding?.fix.changes).toContain("one-partition-per-send");
 });
 
-const EXITED = { cause: { code: "exited-after-commit" } };
+test.for([
+  [
+    "outbox-gives-up",
+    /leader stayed down, so the send probably failed/,
+    ["check-results", "retries"],
+  ],
+  ["kafka-go-read-uncommitted", /isolation level read_uncommitted/, ["read-committed"]],
+  ["uncommitted-tail-beside-a-loss", /already committed past them/, ["commit-after-processing"]],
+] as const)("%s names no bug, because %s explains it", async ([name, cause, changes]) => {
+  const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/${name}.br`));
+  const report = await auditCluster(source, request);
+  const [group] = groupFindings(errorsIn(report));
+  expect(group).toMatchObject({ cause: expect.stringMatching(cause) as string, fix: { changes } });
+  expect(report.findings.filter((each) => each.cause.includes("reported bug"))).toEqual([]);
+});
+
+const REBALANCED = { cause: { between: "rebalance", isCommitted: false } };
+
+test.for([
+  ["rebalance", "faust"],
+  ["expire-member", undefined],
+] as const)("Faust's duplicates after the fault %s match a bug of %s", ([kind, framework]) => {
+  const script = new Script();
+  const clientId = "faust-0.15.3";
+  script.connect(clientId, "", 0);
+  const finding = { ...REBALANCED, fault: { kind }, clientId } as unknown as CodedFinding;
+  expect(clientBugOf(new Evidence(script.source()), finding)?.framework).toBe(framework);
+});
+
 const EVICTED = { kind: "duplicated", cause: {}, fault: { kind: "expire-member" } };
 
 test.for([
-  ["celery@host ready.", EXITED, "celery"],
   ["[INFO] [quixstreams] : Starting", EVICTED, "quix"],
   ["[INFO] [quixstreams] : Starting", { ...EVICTED, fault: null }, undefined],
-  ["Started", EXITED, undefined],
+  ["[INFO] [quixstreams] : Starting", { ...EVICTED, topic: null }, undefined],
   ["Started", EVICTED, undefined],
 ] as const)("after the line %j, the finding %j matches a bug of %s", ([text, facts, framework]) => {
   const script = new Script();

@@ -73,6 +73,16 @@ test.for([
   },
 );
 
+test("reports no slow flush if a busy application trails its input by seconds", async () => {
+  const held: number[] = [];
+  const result = await baseline((run, second, inputs) => {
+    run.send("Fetch");
+    held.push(...inputs);
+    if (second >= 8 && second % 3 === 2) run.write(held.splice(0, 5));
+  });
+  expect([result.works, result.flushMs]).toEqual([true, undefined]);
+});
+
 test.each([
   ["flushes after 40 s", new PipelineRun()],
   ["starts 40 s after its driver", new PipelineRun(undefined, { isFed: false, topic: null })],
@@ -81,7 +91,7 @@ test.each([
     run.send("Fetch");
     if (second === 40) run.write([...run.deliveries.ids.keys()]);
   }, described);
-  expect(result).toMatchObject({ works: true, seconds: 42, doubts: [] });
+  expect(result).toMatchObject({ works: true, seconds: 46, doubts: [] });
 });
 
 test.each([
