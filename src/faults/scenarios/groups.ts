@@ -123,6 +123,7 @@ export const PARTITION_RETURN: Scenario = {
       run.feed?.sendBurst(QUEUE_BURST.count, QUEUE_BURST.maxWorkMs),
     ]);
     const hasMoved = outcomes.some(({ kind }) => kind === "moved");
+    if (!hasMoved && (await run.isCancelled())) return;
     for (const { kind, sentence } of outcomes) {
       if (hasMoved) run.log(sentence);
       else run.skip(sentence, kind === "rebalanced" ? "steady/rebalance" : undefined);

@@ -245,6 +245,16 @@ test.for<[string, FakeTarget["borrow"], boolean]>([
   expect([calls.includes("skip"), sentences.length]).toEqual([!isHit, 2]);
 });
 
+test("partition-return claims no result if the run ends before a partition has moved", async () => {
+  const target = new FakeTarget(["Heartbeat"]);
+  target.borrow = () => {
+    void target.cancel();
+    return Promise.resolve([]);
+  };
+  const { calls, sentences } = await play("partition-return", target, { topics: [] });
+  expect([calls.includes("borrow from billing"), sentences]).toEqual([true, []]);
+});
+
 test.for<[string, Partial<OutputView>, string, number]>([
   ["kills at one", EARLY, KILL, 0],
   ["watches for the rest of its time", { watchedMs: 20_000 }, "skip", 10],
