@@ -15,10 +15,11 @@ export interface FoundIds {
  * length, so the next byte of a binary format cannot extend one.
  */
 const FIXED_GROUPS = "4afc-a1d5";
-const FIXED_BYTES = Buffer.from(FIXED_GROUPS);
+/** A store may return a UUID in upper case, as SQL Server does. */
+const FIXED_BYTES = [FIXED_GROUPS, FIXED_GROUPS.toUpperCase()].map((text) => Buffer.from(text));
 const FIXED_INDEX = 14;
 const ID_LENGTH = 36;
-const ID = new RegExp(`^[\\da-f]{8}-[\\da-f]{4}-${FIXED_GROUPS}-[\\da-f]{12}$`);
+const ID = new RegExp(`^[\\da-f]{8}-[\\da-f]{4}-${FIXED_GROUPS}-[\\da-f]{12}$`, "i");
 
 /** Returns an id whose other groups are random, because an application may choose a partition by its first or last digits. */
 export function newId(): string {
@@ -32,9 +33,11 @@ export function findIds(fields: readonly (Buffer | null)[]): FoundIds {
   for (const field of fields) {
     if (field === null || field.length === 0) continue;
     checksum = crc32(field, checksum);
-    for (let at = FIXED_INDEX; (at = field.indexOf(FIXED_BYTES, at)) >= 0; at += 1) {
-      const text = field.toString("latin1", at - FIXED_INDEX, at - FIXED_INDEX + ID_LENGTH);
-      if (ID.test(text)) ids.add(text);
+    for (const fixed of FIXED_BYTES) {
+      for (let at = FIXED_INDEX; (at = field.indexOf(fixed, at)) >= 0; at += 1) {
+        const text = field.toString("latin1", at - FIXED_INDEX, at - FIXED_INDEX + ID_LENGTH);
+        if (ID.test(text)) ids.add(text.toLowerCase());
+      }
     }
   }
   // V8 stores a signed 32-bit integer without an allocation.

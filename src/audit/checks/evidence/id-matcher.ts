@@ -9,6 +9,8 @@ export type Content = string | readonly (string | Buffer | null)[];
 
 /** The position of the value among the fields of a record. */
 const VALUE_FIELD = 1;
+const UUID_LENGTH = 36;
+const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 export function fieldsOf(content: Content): (string | Buffer)[] {
   return typeof content === "string" ? [content] : content.map((field) => field ?? "");
@@ -51,9 +53,11 @@ export class IdMatcher {
 
   /** Registers the id of the next input, and returns that input's number. */
   add(id: string): number {
-    this.#indexes.set(id, this.#ids.length);
-    const lengths = (this.#lengths[id.charCodeAt(0) & 0xff] ??= []);
-    if (!lengths.includes(id.length)) {
+    // A store may return a UUID in the other case.
+    for (const form of UUID.test(id) ? [id, id.toLowerCase(), id.toUpperCase()] : [id]) {
+      this.#indexes.set(form, this.#ids.length);
+      const lengths = (this.#lengths[form.charCodeAt(0) & 0xff] ??= []);
+      if (lengths.includes(id.length)) continue;
       lengths.push(id.length);
       lengths.sort((a, b) => b - a);
     }
@@ -210,8 +214,10 @@ function mayBeDelimiter(text: string, position: number): boolean {
   return "\t\n\r".includes(text.charAt(position)) && !isAfterTag;
 }
 
+/** A UUID needs no boundaries, because it does not occur by chance. */
 function isToken(text: string, start: number, length: number): boolean {
-  return isBoundary(text, start) && isBoundary(text, start + length);
+  if (isBoundary(text, start) && isBoundary(text, start + length)) return true;
+  return length === UUID_LENGTH && UUID.test(text.slice(start, start + length));
 }
 
 function isBoundary(text: string, position: number): boolean {

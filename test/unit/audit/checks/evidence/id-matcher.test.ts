@@ -21,7 +21,8 @@ test.each([
   ["4711-1-2", ["4711-1-2"]],
   ["größe (7) 4711-1", ["größe (7)", "4711-1"]],
   [`H${UUID}8`, [UUID]],
-  [`G${UUID}`, []],
+  [`G${UUID}`, [UUID]],
+  [`{"id":"${UUID.toUpperCase()}"}`, [UUID]],
 ])("finds reported ids as whole tokens in %s", (text, found) => {
   expect(search("reported", ["4711-1", "4711-1-2", "größe (7)", UUID], text)).toEqual(found);
 });
