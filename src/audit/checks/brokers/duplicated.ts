@@ -73,8 +73,10 @@ function explain(evidence: Evidence, original: Send, copy: Send, isResent: boole
   });
   if (copy.producerId < 0)
     return because("no-idempotence", clientFix(evidence, copy.clientId, ["idempotence"]));
-  const isMoved = copy.partition !== original.partition && copy.producerId === original.producerId;
-  return isMoved
-    ? because("other-partition", generalFix("wait-for-each-send"))
-    : because("new-sequence", generalFix());
+  if (copy.producerId !== original.producerId) return because("new-sequence", generalFix());
+  const inTurn = generalFix("wait-for-each-send");
+  if (copy.partition !== original.partition) return because("other-partition", inTurn);
+  // kafkajs gives a failed send's sequence numbers to a concurrent one, and new ones to the retry.
+  const isKafkajs = evidence.clients.libraryOf(copy.clientId) === "kafkajs";
+  return because("new-sequence", isKafkajs ? inTurn : generalFix());
 }
