@@ -1,4 +1,5 @@
 import type { AuditOptions } from "../audit/checks/results/types.ts";
+import { ClusterError } from "../client/errors.ts";
 import type { WaitOptions } from "../kit/control/api/types.ts";
 import type { Traffic, TrafficEvidence } from "../kit/control/client/traffic.ts";
 import type { Report } from "../audit/report/model/reporter.ts";
@@ -125,12 +126,18 @@ async function resultOfTraffic(
   }
   const checksDuplicates = failOn.length > 0;
   const evidence = await traffic.stopWithEvidence({ allow, timeoutMs }, checksDuplicates);
-  const { acknowledged, lost, duplicated, audit } = evidence;
+  const { lost, duplicated, waiting = [], stall, audit } = evidence;
   const failures = checksDuplicates ? duplicated : [];
-  if (lost.length + failures.length > 0) {
-    const message = await describeFailure(evidence, failures);
-    return { pass: false, message: () => message };
-  }
+  const hasAuditFailed = audit?.verdict === "failed";
+  if (lost.length + failures.length > 0 || (hasAuditFailed && waiting.length > 0))
+    return { pass: false, message: () => describeFailure(evidence, failures) };
+  // A stall is no known loss, so it does not satisfy `.not` either.
+  if (stall !== undefined && !hasAuditFailed) throw new ClusterError("TIMEOUT", stall);
+  return resultOfCompleteSink(evidence, isNegated);
+}
+
+function resultOfCompleteSink(evidence: TrafficEvidence, isNegated: boolean): MatcherResult {
+  const { acknowledged, audit } = evidence;
   const count = `${formatCount(acknowledged.length)} acknowledged ids have arrived`;
   // A redelivery may have replaced what the cluster has lost, and a risk needs no loss.
   if (audit !== null && !audit.ok && (!isNegated || audit.verdict === "failed"))

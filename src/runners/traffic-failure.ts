@@ -1,145 +1,122 @@
-// The message of `toHaveNoDataLoss` for a traffic: how many ids, where they were last seen, and the audit's cause and fix.
+// The message of `toHaveNoDataLoss` for a traffic: the count, and then what the audit has found, the worst harm first.
 import type { TrafficEvidence } from "../kit/control/client/traffic.ts";
-import type { FindingKind } from "../audit/checks/results/types.ts";
-import { distinctOf } from "../kit/control/client/id-tally.ts";
+import { linesOfCause } from "../kit/control/client/likely-loss.ts";
+import type { LastSeen } from "../audit/checks/results/non-delivery.ts";
 import { formatLines, type Line, paragraph } from "../audit/report/summary/layout.ts";
 import { agree, formatCount } from "../audit/report/text/grammar.ts";
 import type { Finding } from "../audit/report/model/types.ts";
-import { groupFindings, totalOf } from "../audit/report/summary/verdict.ts";
-
-/** Some ids that have had the same fate. */
-interface Case {
-  readonly ids: readonly string[];
-  readonly fate: string;
-  readonly findings: readonly Finding[];
-  /** The advice that is shown if the audit has no finding. */
-  readonly hint?: string | undefined;
-}
+import { errorsIn, groupFindings, totalOf } from "../audit/report/summary/verdict.ts";
 
 const SHOWN_IDS = 3;
-const SHOWN_CAUSES = 2;
 
-export async function describeFailure(
-  evidence: TrafficEvidence,
-  duplicated: readonly string[],
-): Promise<string> {
-  const { topic, acknowledged, lost, consumers } = evidence;
-  const inTopic = await consumers?.readTopic();
-  const copiesOf = (id: string) => inTopic?.copiesOf(id) ?? [];
-  const isRepeated = (id: string): boolean =>
-    inTopic === undefined || copiesOf(id).length > distinctOf(copiesOf(id)).length;
-  const cases: Case[] = [
-    absent(
-      evidence,
-      lost.filter((id) => copiesOf(id).length === 0),
-    ),
-    unprocessed(
-      evidence,
-      lost.filter((id) => copiesOf(id).length > 0),
-    ),
-    {
-      ids: duplicated.filter(isRepeated),
-      fate: `stored more than once in topic ${topic}`,
-      findings: findingsOf(evidence, topic, ["duplicated"]),
-      hint:
-        "A write that had taken effect was repeated. Idempotence covers only the client's own retries, and not a second send " +
-        "by your code, as after a timeout of its own. Leave the retries to the client, or let consumers skip duplicates by their id.",
-    },
-    {
-      ids: duplicated.filter((id) => !isRepeated(id)),
-      fate: `written to ${consumers?.sinkName} more than once, although topic ${topic} has no equal copy`,
-      findings: findingsOf(evidence, consumers?.sinkTopic, ["duplicated"]),
-      hint:
-        "A consumer gets records again after a rebalance or a failed commit, and may repeat a write that had succeeded. Make the " +
-        "write idempotent or, between topics, use a transaction. If each send has several outputs, pass recordsPerSend.",
-    },
-  ];
-  const counts = [
-    lost.length > 0 ? `${formatCount(lost.length)} lost` : [],
-    duplicated.length > 0 ? `${formatCount(duplicated.length)} duplicated` : [],
-  ];
-  const headline = `${counts.flat().join(" and ")} of ${formatCount(acknowledged.length)} acknowledged ids`;
-  return formatLines([{ text: headline }, ...cases.flatMap(linesOf)]);
-}
+const PLACES: Readonly<Record<LastSeen, (finding: Finding) => string>> = {
+  accepted: () => "in the application, before any Produce request",
+  write: ({ topic }) => `in a Produce request${topic === null ? "" : ` to topic ${topic}`}`,
+  transaction: ({ topic }) => `in a transaction${topic === null ? "" : ` on topic ${topic}`}`,
+  topic: ({ topic }) => (topic === null ? "in their topic" : `in topic ${topic}`),
+  fetched: ({ group }) => `in a Fetch response${group === null ? "" : ` to group ${group}`}`,
+  stored: () => "in a store",
+};
 
-/** The ledger has no ids, so the number of records that the brokers have acknowledged and lost tells where these ended. */
-function absent(evidence: TrafficEvidence, ids: readonly string[]): Case {
-  const { topic, audit } = evidence;
-  const losses = findingsOf(evidence, topic, ["lost"]);
-  const count = totalOf(losses);
-  if (count >= ids.length)
-    return { ids, fate: `stored in topic ${topic}, and then lost`, findings: losses };
-  const findings = [...losses, ...findingsOf(evidence, topic, ["abandoned"])];
-  const isBlind =
-    audit?.warnings.some(({ code }) => ["topic-deleted", "records-removed"].includes(code)) ?? true;
-  if (count > 0 || isBlind) return { ids, fate: `not in topic ${topic}`, findings };
-  const clientBug = audit?.warnings.find(({ code }) => code === "kafkajs-skips-partition");
-  const hint = clientBug
-    ? `${clientBug.message} ${clientBug.fix?.text ?? ""}`
-    : "The send has resolved without a committed record. Check that it waits for the delivery, or for the commit of its transaction, and reports each error.";
-  return { ids, fate: `never stored in topic ${topic}`, findings, hint };
-}
+/** The warnings that say why the audit cannot follow some ids. */
+const BLIND_SPOTS = new Set(["topic-deleted", "records-removed"]);
 
-function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
-  const { topic, consumers } = evidence;
-  const { sinkName, sinkTopic, groups = [], hasParts } = consumers ?? {};
-  const skips = findingsOf(evidence, topic, ["skipped"]);
-  const losses = findingsOf(evidence, sinkTopic, ["lost"]);
-  if (totalOf(losses) >= ids.length) {
-    const fate = `consumed, and their outputs were stored in ${sinkName}, and then lost`;
-    return { ids, fate, findings: losses };
-  }
-  const findings = [...skips, ...losses, ...findingsOf(evidence, sinkTopic, ["abandoned"])];
-  if (groups.length === 0) {
-    const hint =
-      "No consumer group has had a member on the topic. Check that the consumer runs, and that the user of observeCluster() may describe its group.";
-    return { ids, fate: `in topic ${topic}, but not in ${sinkName}`, findings, hint };
-  }
-  if (hasParts === true) {
-    const hint =
-      "Compare their records in the topic with their rows, to see whether the producer or the consumer has dropped one. " +
-      "Unless you pass recordsPerSend to keepSending(), it is the number of rows that the first ids have.";
-    return {
-      ids,
-      fate: `stored in topic ${topic}, but with fewer rows in ${sinkName} than recordsPerSend`,
-      findings,
-      hint,
-    };
-  }
-  const verb = skips.length > 0 ? "committed" : "consumed";
-  return {
-    ids,
-    fate: `${verb} by group ${groups.join(", ")} without an output in ${sinkName}`,
-    findings,
-    hint: "Commit an offset only after its output is durable. Look for an error that the consumer catches, or a write that it does not wait for.",
-  };
-}
-
-function findingsOf(
-  { audit }: TrafficEvidence,
-  topic: string | null | undefined,
-  kinds: readonly FindingKind[],
-): Finding[] {
-  return (audit?.findings ?? []).filter(
-    (each) => each.topic !== null && each.topic === topic && kinds.includes(each.kind),
+/** `duplicated` are the duplicates that fail the test. */
+export function describeFailure(evidence: TrafficEvidence, duplicated: readonly string[]): string {
+  const { sinkName, lost, partial, audit, isCutShort } = evidence;
+  const findings = audit?.findings ?? [];
+  const missing = findings.filter(({ kind }) => kind === "missing");
+  // If the wait was cut short, an id can still arrive unless the cluster has lost it or its group has skipped it.
+  const likely = missing.filter(
+    ({ sameRecordsAs = "" }) => isCutShort && !["lost", "skipped"].includes(sameRecordsAs),
   );
+  const certain = missing.filter((each) => !likely.includes(each));
+  const repeats = findings.filter(({ kind, sampleIds }) => kind === "duplicated" && sampleIds);
+  const unexplainedCount = lost.length - totalOf(missing);
+  const parts = partial.size > 0 ? ", or only with fewer records than recordsPerSend" : "";
+  const isBlind = unexplainedCount > 0 || missing.some(({ topic }) => topic === null);
+  return formatLines([
+    { text: headlineOf(evidence, totalOf(likely), duplicated.length) },
+    ...linesOfFindings(certain, (each) => `last seen ${placeOf(each)}`),
+    ...linesOfIds(unexplainedCount, `not in ${sinkName}${parts}`, missing.length === 0 ? lost : []),
+    ...linesOfOtherErrors(audit === null ? [] : errorsIn(audit), missing),
+    ...linesOfFindings(likely, (each) => `likely lost, and last seen ${placeOf(each)}`),
+    ...(repeats.length > 0 && duplicated.length > 0
+      ? linesOfFindings(repeats, () => `written to ${sinkName} more than once`)
+      : linesOfIds(duplicated.length, `written to ${sinkName} more than once`, duplicated)),
+    ...notesOf(evidence, isBlind).flatMap((note) => [{ text: "" }, paragraph("", note)]),
+  ]);
 }
 
-function linesOf({ ids, fate, findings, hint }: Case): Line[] {
-  if (ids.length === 0) return [];
-  const causes = groupFindings(findings).slice(0, SHOWN_CAUSES);
+/** Returns what limits the findings. `isBlind` is whether the audit could not follow some lost id to a log. */
+function notesOf(
+  { waiting = [], stall, audit, isCutShort }: TrafficEvidence,
+  isBlind: boolean,
+): string[] {
+  const rest = waiting.length === 0 ? "" : ` for ${formatCount(waiting.length)} more ids`;
+  return [
+    audit?.warnings.flatMap(({ code, message }) =>
+      isBlind && BLIND_SPOTS.has(code) ? message : [],
+    ) ?? [],
+    stall ?? [],
+    isCutShort ? `The audit had failed, so the matcher has not waited any longer${rest}.` : [],
+  ].flat();
+}
+
+function headlineOf(
+  { acknowledged, lost, waiting = [] }: TrafficEvidence,
+  likelyCount: number,
+  duplicatedCount: number,
+): string {
+  const counts = Object.entries({
+    lost: lost.length - likelyCount,
+    "likely lost": likelyCount,
+    duplicated: duplicatedCount,
+    outstanding: waiting.length,
+  }).flatMap(([word, count]) => (count > 0 ? `${formatCount(count)} ${word}` : []));
+  return `${counts.join(" and ")} of ${formatCount(acknowledged.length)} acknowledged ids`;
+}
+
+/** A record that the cluster has lost may never have been in its topic, as after a reused sequence number. */
+function placeOf(finding: Finding): string {
+  const { sameRecordsAs, lastSeen = "accepted" } = finding;
+  return PLACES[sameRecordsAs === "lost" ? "write" : lastSeen](finding);
+}
+
+/** Returns a paragraph for each fate and cause. */
+function linesOfFindings(findings: readonly Finding[], fateOf: (each: Finding) => string): Line[] {
+  const ordered = groupFindings(findings).flatMap((group) => group.findings);
+  return [...Map.groupBy(ordered, (each) => fateOf(each) + each.cause).values()].flatMap((same) => [
+    ...linesOfIds(
+      totalOf(same),
+      fateOf(same[0]),
+      same.flatMap(({ sampleIds = [] }) => sampleIds),
+    ),
+    ...linesOfCause(same[0]),
+  ]);
+}
+
+/** Returns the errors that the brokers' own evidence shows, unless a `missing` finding counts the same records. */
+function linesOfOtherErrors(errors: readonly Finding[], missing: readonly Finding[]): Line[] {
+  const others = errors.filter(
+    ({ kind, topic, sampleIds }) =>
+      sampleIds === undefined &&
+      !missing.some((each) => each.sameRecordsAs === kind && each.topic === topic),
+  );
+  return groupFindings(others).flatMap(({ title, findings: [first] }) => [
+    { text: "" },
+    paragraph("", `The audit has also found ${title}.`),
+    ...(missing.some(({ cause }) => cause === first.cause) ? [] : linesOfCause(first)),
+  ]);
+}
+
+function linesOfIds(count: number, fate: string, ids: readonly string[]): Line[] {
+  if (count <= 0) return [];
+  const shown = ids.slice(0, SHOWN_IDS);
+  const end = shown.length === 0 ? "." : `${count > shown.length ? ", such as" : ""}:`;
   return [
     { text: "" },
-    paragraph(
-      "",
-      `${formatCount(ids.length)} ${agree(ids.length, "was", "were")} ${fate}${ids.length > SHOWN_IDS ? ", such as" : ""}:`,
-    ),
-    ...ids.slice(0, SHOWN_IDS).map((id) => ({ text: `  ${id}` })),
-    ...causes.flatMap(({ findings: [{ message, cause, fix }] }) => [
-      paragraph("  Found: ", message),
-      paragraph("  Cause: ", cause),
-      paragraph("  Fix: ", fix.text),
-    ]),
-    ...(causes.length === 0 && hint !== undefined ? [paragraph("  Hint: ", hint)] : []),
+    paragraph("", `${formatCount(count)} ${agree(count, "was", "were")} ${fate}${end}`),
+    ...shown.map((id) => ({ text: `  ${id}` })),
   ];
 }

@@ -17,6 +17,7 @@ import { locationsOf } from "./evidence/id-location.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
 import { findLikelyLosses, predictMissing } from "./applications/missing.ts";
+import { explainTraffic, withCrashes } from "./applications/traffic.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { passedOffsetsOf } from "./brokers/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
@@ -57,9 +58,10 @@ export async function runChecks(
   { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
 ) {
   await loadCodec("zstd");
-  const evidence = new Evidence(source);
+  const evidence = new Evidence(withCrashes(source, options));
   const collected = new Findings(sampleKeyCount);
-  const run = readRun(evidence, await Decoder.of(source.runEvents()), options);
+  const decoder = await Decoder.of(source.runEvents());
+  const run = readRun(evidence, decoder, options);
   const arrivals = run?.arrivals ?? null;
   const scope = scopeOf(run);
   const producerResults = auditProducers(evidence, collected, {
@@ -69,13 +71,10 @@ export async function runChecks(
   });
   const uncheckedGroups = auditConsumers(evidence, collected);
   const runDoubts = auditRun(evidence, run, options, collected);
+  const followed = explainTraffic(evidence, options, decoder, collected) ?? arrivals;
   const findings = findingsOf(evidence, collected, options, run);
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
-  // If the timeline is truncated, all other doubts are only effects of that, so report just the truncation.
-  const doubts: CodedDoubt[] =
-    source.isCutShort === true
-      ? [{ code: "incomplete-evidence", problem: CUT_SHORT }]
-      : withoutEffectsOfSetup([...runDoubts, ...findDoubts(evidence, options, run, results)]);
+  const doubts = doubtsOf(source, [...runDoubts, ...findDoubts(evidence, options, run, results)]);
   const inputs = arrivals && inputResultsOf(arrivals, findings, collected.byInput);
   doubts.unshift(...doubtInvariants(inputs, findings, doubts));
   const verdict = verdictOf({ findings, doubts });
@@ -98,7 +97,7 @@ export async function runChecks(
     totals: totalsOf(evidence, inputs),
     timeline: timelineOf(evidence),
     evidence,
-    arrivals,
+    arrivals: followed,
     likelyLosses: likelyLossesOf(evidence, run, collected),
   };
 }
@@ -148,8 +147,9 @@ function isSettledByFailure(doubt: CodedDoubt): boolean {
   );
 }
 
-/** If the setup has failed, returns only that doubt. The lack of input, traffic and faults merely follows from it. */
-function withoutEffectsOfSetup(doubts: CodedDoubt[]): CodedDoubt[] {
+/** If the timeline is truncated or the setup has failed, returns only that doubt. All others merely follow from it. */
+function doubtsOf({ isCutShort }: AuditSource, doubts: CodedDoubt[]): CodedDoubt[] {
+  if (isCutShort === true) return [{ code: "incomplete-evidence", problem: CUT_SHORT }];
   const failure = doubts.find(
     (doubt) => doubt.code === "run-broke" && doubt.breakdown.cause === "setup-failed",
   );

@@ -63,6 +63,7 @@ const FORMATTERS: Formatters = {
       ...sentences.map(printable),
       ...oldLeaders.map((id) => `The last write went to an old leader, node ${id}.`),
     ].join("\n"),
+  diagnoseFetches: ({ sentences }) => sentences.map(printable).join("\n"),
   waitForIsr: partitionText,
   waitForLeaderChange: partitionText,
   moveLeader: ({ id }, { topic, partition }) => `node ${id}: leader of ${topic}/${partition}`,

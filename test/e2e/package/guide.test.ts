@@ -102,7 +102,7 @@ test("the consumer's crash finds duplicates if the table has no unique key", asy
   const { DATABASE_URL } = await startPostgres(onTestFinished);
   const args = ["test", "--", "invoicing", "--testNamePattern=crash-before-commit"];
   const { stderr } = await project.run("npm", args, { folder, env: { DATABASE_URL } });
-  expect(stderr).toContain("written to the sink more than once, although topic orders");
+  expect(stderr).toMatch(/written to the sink more than once.*Cause: .*same\s+input\s+again/s);
 });
 
 test("the test of the service between two topics explains lost shipments with acks=1", async () => {
@@ -114,9 +114,7 @@ test("the test of the service between two topics explains lost shipments with ac
     "toHaveNoDataLoss()": "toHaveNoDataLoss({ timeoutMs: 30_000 })",
   });
   const { stderr } = await project.run("npm", ["test", "shipping"], { folder });
-  expect(stderr).toMatch(
-    /their outputs were stored in topic shipments, and then lost.*Cause: With acks=1/s,
-  );
+  expect(stderr).toMatch(/last seen in a Produce request to topic shipments.*Cause: With acks=1/s);
 });
 
 test("the test of the order fails if the sends are concurrent", async () => {

@@ -261,7 +261,7 @@ describe("the examples", () => {
     });
     const { stderr } = await project.run("npm", ["test", "kill-leader"], { folder });
     expect(stderr).toMatch(
-      /\d+ were stored in topic orders, and then lost, such as:\n( +[\da-f-]{36}\n){3}.*Cause: With acks=1.*Fix: Set acks=-1/s,
+      /\d+ were last seen in a Produce request to topic orders, such as:\n( +[\da-f-]{36}\n){3}.*Cause: With acks=1.*Fix: Set acks=-1/s,
     );
   });
 

@@ -30,6 +30,7 @@ export function explainerOf(
   return (missing) =>
     explainWithoutLastHop(hops, missing, areIdsVisible) ??
     explainByItself(hops, missing) ??
+    explainRemoval(hops, missing) ??
     explain(hops, isReplaced(missing) ? asReplaced(missing) : missing);
 }
 
@@ -76,6 +77,18 @@ function explainByItself(
   { hop: { write } }: MissingInput,
 ): Explanation | null {
   return write === undefined ? null : explainTooLarge(evidence, write.send);
+}
+
+/** Explains a record that its topic no longer has, although the cluster has not lost it. */
+function explainRemoval(
+  { arrivals }: LastHops,
+  { hop: { source }, known }: MissingInput,
+): Explanation | undefined {
+  if (source === undefined || known !== undefined) return undefined;
+  const { log, offset, fetchesMs } = source;
+  const isUnread = fetchesMs.length === 0 || arrivals.isSinkTopic(log.topic);
+  if (!isUnread || log.slotAt(offset) !== "absent") return undefined;
+  return { fault: null, cause: { code: "removed-from-topic" }, fix: generalFix("keep-records") };
 }
 
 function explain(hops: LastHops, missing: MissingInput): Explanation {

@@ -55,6 +55,7 @@ export type Cause =
       "ids-not-visible": object;
       "dual-write": object;
       "dropped-too-large": object;
+      "removed-from-topic": object;
       "unusual-passed-over": { variant: IrregularVariant };
       // stalled, if no record is known to wait
       "input-diverted": { stalls: readonly Stall[] };
@@ -128,6 +129,7 @@ export type TopicChange = "min-isr-2" | "fsync" | "no-unclean-election";
 /** A change that is the same with every library: to the application's logic, or to a topic. */
 export type GeneralChange =
   | TopicChange
+  | "keep-records"
   | "drop-nothing"
   | "copy-records"
   | "wait-for-ack"

@@ -65,10 +65,30 @@ export interface AuditOptions {
   readonly allow?: readonly string[] | undefined;
 }
 
+/** What a traffic has found in its sink. */
+export interface TrafficCount {
+  readonly topic: string;
+  /** Null if the sink is a function. */
+  readonly sinkTopic: string | null;
+  /** The sends in the order of their results, without those that may still arrive. */
+  readonly sends: readonly {
+    readonly id: string;
+    readonly timeMs: number;
+    /** The position of its first record, if consumers write the sink and the topic has one. */
+    readonly partition?: number | undefined;
+    readonly offset?: number | undefined;
+    /** How many of its records or rows the sink has. */
+    readonly arrived: "none" | "some" | "all";
+    readonly isDuplicated: boolean;
+  }[];
+}
+
 /** The options of an audit, and what its caller knows besides the timeline. */
 export interface AuditRequest extends AuditOptions {
   /** Set for the audit of a traffic: when that began. Earlier writes and findings do not count, and neither do failed writes. */
   readonly trafficStartMs?: number | undefined;
+  /** Set if a traffic has counted lost or duplicated ids. Each then gets a finding. */
+  readonly trafficCount?: TrafficCount | undefined;
   /** The faults of the test, of which one must have hit. A run has its coverage instead. */
   readonly testFaults?: readonly TestFault[] | undefined;
   /** Set for an audit of a run so far, which only explains a likely finding: the inputs to treat as missing. */

@@ -363,6 +363,8 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
     "Store a record that waits for another one durably, for example in a table, before you commit it, and keep it until the output is acknowledged.",
   "keep-stored":
     "Mark a stored record as sent, or delete it, only after its last output is acknowledged: wait for the result of each send. Resume the pending records after a restart.",
+  "keep-records":
+    "Raise retention.ms and retention.bytes above the longest time for which a record may be unread. In a compacted topic, give each record that must stay a key of its own.",
   "allow-late-rows":
     "Rows do not become visible in the order of their ids or timestamps, so a reader that resumes behind the highest one misses a late row. Mark or delete each row once it is published, and select all others.",
   "allow-offset-gaps":

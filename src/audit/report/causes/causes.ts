@@ -89,6 +89,8 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
   "dropped-too-large": () =>
     "The broker rejected these records as too large while the topic's max.message.bytes was low, and the " +
     "application did not send them again. If that is on purpose, because such a record never fits, mark this finding as known.",
+  "removed-from-topic": () =>
+    "The topic had these records, but retention, compaction or a DeleteRecords request removed them before they were read.",
   "unusual-passed-over": ({ variant }) =>
     `This was ${IRREGULAR_INPUTS[variant]}, which is valid. The application dropped it, and went on.`,
 

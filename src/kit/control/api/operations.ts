@@ -20,10 +20,11 @@ import { auditReport } from "./audit-schemas.ts";
 import {
   addresses,
   affectedNodes,
-  allowEntry,
+  allow,
   clusterInfo,
   config,
   count,
+  faultIds,
   faultInfo,
   links,
   loggedRequest,
@@ -40,6 +41,7 @@ import {
 } from "./schemas.ts";
 import { CERTIFICATE_KINDS } from "./security-names.ts";
 import { acl, userCredentials } from "./security-schemas.ts";
+import { TRAFFIC_OPERATIONS } from "./traffic-operations.ts";
 
 /** The definition of one operation. It takes and returns one JSON object, and rejects with a ClusterError. */
 export interface Operation {
@@ -70,20 +72,9 @@ export interface Operation {
 const { nodes } = schemaOf("kill");
 const { topic, partition } = schemaOf("move-leader");
 const nothing = input({});
-const sinkTopic = topic
-  .optional()
-  .describe("The topic in which the traffic counts, unless its sink is a function");
-const allow = z
-  .array(allowEntry)
-  .optional()
-  .describe("The untested risks to accept, each as CODE or CODE:SUBJECT");
 const position = z.object({ partition: count, offset: z.int() });
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
-const faultIds = z
-  .array(count)
-  .optional()
-  .describe("The request and disk faults of the test, of which one must have hit");
 const successor = selector.optional().describe("The node to move to; default any other");
 const startWait = {
   timeoutMs: count
@@ -450,62 +441,7 @@ const TABLE = {
     arguments: ["topic"],
     example: { topic: "orders" },
   },
-  beginTraffic: {
-    group: "Topics and groups",
-    kind: "query",
-    summary: "Read the time of the audits' clock, and the faults that are in force",
-    input: nothing,
-    output: z.object({ startMs: z.number(), faultIds: z.array(count) }),
-  },
-  recordTraffic: {
-    group: "Topics and groups",
-    kind: "mutation",
-    summary: "Tell later audits that a traffic has counted its records in its topic or its sink",
-    input: input({
-      topic,
-      sinkTopic,
-      earlyCommitCount: count.describe(
-        "The records that were committed while the sink lacked them",
-      ),
-    }),
-    output: nothing,
-    arguments: ["topic"],
-    example: { topic: "orders", earlyCommitCount: 0 },
-  },
-  auditTraffic: {
-    group: "Topics and groups",
-    kind: "query",
-    summary: "Audit what has happened to a traffic's topic and its sink since it began",
-    input: input({
-      topic,
-      sinkTopic,
-      startMs: z.number().describe("When the traffic began, from begin-traffic"),
-      faultIds,
-      allow,
-      ...wait,
-    }),
-    output: auditReport,
-    arguments: ["topic"],
-    example: { topic: "orders", startMs: 0 },
-  },
-  diagnoseWrites: {
-    group: "Topics and groups",
-    kind: "query",
-    summary: "Say why writes to a topic stall: its problems, the faults, and its leaders' requests",
-    input: input({
-      topic,
-      durationMs: count.describe("How far to look back for Produce requests, in milliseconds"),
-    }),
-    output: z.object({
-      sentences: z.array(z.string()),
-      oldLeaders: z
-        .array(z.int())
-        .describe("The former leaders that got the last request for a partition"),
-    }),
-    arguments: ["topic"],
-    commandDefaults: { durationMs: 10_000 },
-    example: { topic: "orders", durationMs: 10_000 },
-  },
+  ...TRAFFIC_OPERATIONS,
   waitForIsr: {
     group: "Topics and groups",
     kind: "query",

@@ -240,3 +240,13 @@ export const allowEntry = z
   .refine((entry) => problemOfEntry(entry) === undefined, {
     error: ({ input: entry }) => problemOfEntry(String(entry)),
   });
+
+export const allow = z
+  .array(allowEntry)
+  .optional()
+  .describe("The untested risks to accept, each as CODE or CODE:SUBJECT");
+
+export const faultIds = z
+  .array(count)
+  .optional()
+  .describe("The request and disk faults of the test, of which one must have hit");

@@ -293,6 +293,8 @@ export class Cluster {
         begin: () => this.#connection.call("beginTraffic", {}),
         record: (traffic) => this.#connection.call("recordTraffic", traffic),
         run: (traffic) => this.#connection.call("auditTraffic", traffic),
+        diagnoseFetches: async (name, durationMs) =>
+          (await this.#connection.call("diagnoseFetches", { topic: name, durationMs })).sentences,
         listTopics: async () => {
           const names = (await this.status()).partitions.map((each) => each.topic);
           return [...new Set(names)].filter((name) => !isInternalTopic(name));

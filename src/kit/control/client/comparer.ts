@@ -1,3 +1,4 @@
+import type { TrafficCount } from "../../../audit/checks/results/types.ts";
 import { ignore } from "../../../base/ignore.ts";
 import type { Position } from "../../../client/topic-read.ts";
 import { sleep } from "../../../client/wait.ts";
@@ -7,19 +8,13 @@ import { ConsumerWatch } from "./consumer-watch.ts";
 import { EarlyCommits } from "./early-commits.ts";
 import type { IdTally } from "./id-tally.ts";
 import { RowCount } from "./row-count.ts";
-import { SINK_TIMEOUT_MS, waitForSink } from "./sink-wait.ts";
+import { type Outcome, SINK_TIMEOUT_MS, type SinkWait, waitForSink } from "./sink-wait.ts";
 import { functionSink, type Sink, type SinkFunction, topicSink } from "./sinks.ts";
 import type { TrafficCluster, TrafficTopic } from "./traffic-topic.ts";
 
-/** The consumers that write a traffic's sink. */
-export interface Consumers {
-  readonly sinkName: string;
-  readonly sinkTopic: string | null;
-  readonly groups: readonly string[];
-  /** Whether a send may have several records or rows, of which only some are missing. */
-  readonly hasParts: boolean;
-  readonly readTopic: () => Promise<IdTally>;
-}
+/** What a comparison waits for, and what it does meanwhile. */
+export interface CompareOptions
+  extends WaitOptions, Pick<SinkWait, "checksDuplicates" | "onCheck"> {}
 
 const GROUPS_INTERVAL_MS = 500;
 
@@ -68,15 +63,26 @@ export class Comparer {
     }
   }
 
-  consumersOf(options: WaitOptions): Consumers | null {
-    if (this.#watch === null) return null;
-    return {
-      sinkName: this.#sink.name,
-      sinkTopic: typeof this.#sinkOption === "string" ? this.#sinkOption : null,
-      groups: this.#watch.groups,
-      hasParts: (this.#sends.rowCount?.requiredCount ?? this.#sends.recordsPerSend) !== 1,
-      readTopic: () => this.#readTopic(options),
-    };
+  get sinkName(): string {
+    return this.#sink.name;
+  }
+
+  /** Returns an outcome in the form in which the audit explains it. `timeOf` gives the time of a send's result. */
+  async sendsOf(
+    { lost, partial, duplicated, waiting }: Outcome,
+    timeOf: (id: string) => number,
+    options: WaitOptions,
+  ): Promise<TrafficCount["sends"][number][]> {
+    const inTopic = this.#watch && (await this.#readTopic(options));
+    const lostIds = new Set(lost);
+    const duplicates = new Set(duplicated);
+    const ids = new Set(this.#sends.acknowledged).union(duplicates).difference(new Set(waiting));
+    return Array.from(ids, (id) => {
+      const { partition, offset } = inTopic?.copiesOf(id)[0] ?? {};
+      const isDuplicated = duplicates.has(id);
+      const arrived = lostIds.has(id) ? (partial.has(id) ? "some" : "none") : "all";
+      return { id, timeMs: timeOf(id), partition, offset, arrived, isDuplicated };
+    });
   }
 
   #sinkOf(sink: string | SinkFunction): Sink {
@@ -101,29 +107,26 @@ export class Comparer {
   }
 
   /** Compares, and tells the cluster's audits what was counted. `isKilled` is whether the test has killed the consumer. */
-  async compare(
-    options: WaitOptions,
-    checksDuplicates: boolean,
-    isKilled: boolean,
-  ): Promise<Comparison> {
+  async compare(options: CompareOptions, isKilled: boolean): Promise<Outcome> {
+    const { timeoutMs } = options;
     const { audits } = this.#cluster;
     const early =
       audits && this.#watch && !isKilled
-        ? new EarlyCommits(this.#watch, () => this.#readTopic(options))
+        ? new EarlyCommits(this.#watch, () => this.#readTopic({ timeoutMs }))
         : null;
-    const comparison = await this.#compare(options, checksDuplicates, early);
+    const comparison = await this.#compare(options, early);
     if (audits === undefined) return comparison;
     const count = early?.ids.size ?? 0;
-    const isExempt = count > 0 && (await this.#isPipeline(await audits.listTopics(), options));
+    const isExempt =
+      count > 0 && (await this.#isPipeline(await audits.listTopics(), { timeoutMs }));
     await audits.record({ ...this.topics, earlyCommitCount: isExempt ? 0 : count });
     return comparison;
   }
 
   async #compare(
-    options: WaitOptions,
-    checksDuplicates: boolean,
+    { checksDuplicates, onCheck, ...options }: CompareOptions,
     early: EarlyCommits | null,
-  ): Promise<Comparison> {
+  ): Promise<Outcome> {
     const watch = this.#watch;
     const isNew = (position: Position): boolean => watch !== null || this.#topic.isNew(position);
     if (this.#sinkOption === undefined) {
@@ -134,13 +137,17 @@ export class Comparer {
     const { timeoutMs = SINK_TIMEOUT_MS } = options;
     return waitForSink({
       sinkName: this.#sink.name,
-      acknowledgedCount: this.#sends.acknowledged.length,
+      acknowledged: this.#sends.acknowledged,
       compare: (isFinal) =>
         compare(this.#sink, this.#sends, { timeoutMs }, (position) => isFinal && isNew(position)),
       onReading: async (lacking, startMs) => early?.add(lacking, startMs),
       readProgress: watch && (async () => watch.progressIn(await this.#readTopic({ timeoutMs }))),
+      onCheck,
+      diagnose: async (durationMs) =>
+        (await this.#cluster.audits?.diagnoseFetches(this.#topic.name, durationMs).catch(ignore)) ??
+        [],
       checksDuplicates,
-      timeoutMs,
+      timeoutMs: options.timeoutMs,
       closed: this.#cluster.closed,
     });
   }

@@ -20,6 +20,8 @@ export interface Sends {
 
 export interface Comparison {
   readonly lost: readonly string[];
+  /** The ids of which the sink has some records or rows, but not all. */
+  readonly partial: ReadonlySet<string>;
   readonly duplicated: readonly string[];
 }
 
@@ -70,7 +72,8 @@ export async function compare(
     if (distinct.length < (rowCount?.requiredCount ?? expectedCount)) incomplete.add(id);
     if (copies.length > Math.min(distinct.length, expectedCount)) duplicated.push(id);
   }
-  return { lost: acknowledged.filter((id) => incomplete.has(id)), duplicated };
+  const lost = acknowledged.filter((id) => incomplete.has(id));
+  return { lost, partial: new Set(lost.filter((id) => tally.copiesOf(id).length > 0)), duplicated };
 }
 
 /** Returns the number of rows beyond which an id is duplicated, if it is to be learned. Rejects if it varies. */

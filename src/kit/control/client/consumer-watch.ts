@@ -13,6 +13,8 @@ export interface Progress {
     /** Its lag and its state, as sentences. */
     readonly description: string;
   }[];
+  /** The number of records that the groups have yet to commit, up to the traffic's last. It includes older records. */
+  readonly lag: number;
   /** Whether the topic has the id in a record that a group has not committed past. */
   readonly isUnreached: (id: string) => boolean;
 }
@@ -87,7 +89,18 @@ export class ConsumerWatch {
         .some(({ partition, offset }) =>
           behind.some(({ offsets }) => (offsets.get(partition) ?? 0) <= offset),
         );
-    return { groups: this.groups, behind, isUnreached };
+    const lag = behind
+      .flatMap(({ offsets }) =>
+        [...inTopic.ranges].map(([at, { last }]) => last + 1 - (offsets.get(at) ?? 0)),
+      )
+      .reduce((sum, each) => sum + Math.max(0, each), 0);
+    // Before a group is known, its lag is not 0.
+    return {
+      groups: this.groups,
+      behind,
+      lag: this.groups.length === 0 ? Infinity : lag,
+      isUnreached,
+    };
   }
 }
 
@@ -104,8 +117,8 @@ function describe(
   lags: readonly string[],
 ): string {
   if (views.length === 0 && commits) return `The offsets of group ${group} cannot be read.`;
-  const state = views.some(({ hasMembers }) => hasMembers)
-    ? "It still has a member on the topic, which is slow, is stuck or does not commit."
-    : "It has no member on the topic: its consumer has crashed, has stopped, or keeps rebalancing.";
-  return `Group ${group} ${commits ? "" : "has never committed, and "}has a lag of ${lags.join(", ")}. ${state}`;
+  const members = views.some(({ hasMembers }) => hasMembers)
+    ? "still has a member"
+    : "has no member";
+  return `Group ${group} ${commits ? "" : "has never committed, and "}has a lag of ${lags.join(", ")}. It ${members} on the topic.`;
 }

@@ -21,6 +21,8 @@ export class Sender {
   readonly indexes = new Map<string, number>();
   readonly acknowledged: string[] = [];
   readonly failed: { readonly id: string; readonly error: unknown }[] = [];
+  /** When each send has settled, by its index. */
+  readonly settledMs: number[] = [];
   lastAckMs = -Infinity;
   /** Resumes `run` while it is at the max concurrency. */
   #onSettled: (() => void) | null = null;
@@ -89,6 +91,7 @@ export class Sender {
       this.outcomes[index] = "failed";
       this.failed.push({ id, error });
     }
+    this.settledMs[index] = clock.nowMs();
     this.#onSettled?.();
   }
 

@@ -23,6 +23,7 @@ export interface TrafficCluster {
     readonly begin: () => Promise<OutputOf<"beginTraffic">>;
     readonly record: (traffic: InputOf<"recordTraffic">) => Promise<unknown>;
     readonly run: (traffic: InputOf<"auditTraffic">) => Promise<AuditReport>;
+    readonly diagnoseFetches: (topic: string, durationMs: number) => Promise<readonly string[]>;
     readonly listTopics: () => Promise<readonly string[]>;
   };
   /** Returns the topic's partitions in order, none if it is unknown, or null if no broker can tell. It waits for no election. */

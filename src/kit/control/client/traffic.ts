@@ -9,8 +9,10 @@ import { explainRisk } from "../../../audit/report/findings/risks.ts";
 import type { OutputOf } from "../api/operations.ts";
 import type { WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
-import { Comparer, type Consumers } from "./comparer.ts";
-import { type Outcome, Sender } from "./sender.ts";
+import { type CompareOptions, Comparer } from "./comparer.ts";
+import { LikelyLoss } from "./likely-loss.ts";
+import { type Outcome as SendOutcome, Sender } from "./sender.ts";
+import type { Outcome } from "./sink-wait.ts";
 import type { SinkFunction } from "./sinks.ts";
 import { type TrafficCluster, TrafficTopic } from "./traffic-topic.ts";
 
@@ -60,10 +62,10 @@ export interface TrafficResult {
  * What `toHaveNoDataLoss` needs to judge a traffic, and to say why it fails.
  * @internal
  */
-export interface TrafficEvidence extends TrafficResult {
-  readonly topic: string;
-  /** Null unless consumers write the sink. */
-  readonly consumers: Consumers | null;
+export interface TrafficEvidence extends TrafficResult, Outcome {
+  readonly sinkName: string;
+  /** Whether the wait for the sink has ended early, because the audit had failed. */
+  readonly isCutShort: boolean;
   /** The audit of its topic and its sink since it began. Null if the cluster has no audit, or it has failed after a loss. */
   readonly audit: AuditReport | null;
 }
@@ -83,6 +85,7 @@ export class Traffic {
   readonly #comparer: Comparer;
   /** The cluster's time before the first send, and the faults that were in force then. Undefined without an audit. */
   readonly #beginning: Promise<OutputOf<"beginTraffic">> | undefined;
+  readonly #createdMs = clock.nowMs();
   readonly #earlierCrashCount: number;
   /** The number of the cluster's faults that were injected before this traffic. */
   readonly #earlierFaultCount: number;
@@ -153,9 +156,9 @@ export class Traffic {
    * waits for as {@link Cluster.readTopic} does. Each wait gets `timeoutMs`. Another call compares again, for example after a
    * further fault. A topic that has existed and is gone, as after the loss of all disks, has lost every id.
    *
-   * With {@link TrafficOptions.sink}, it waits for the ids to arrive there, by default for up to 90 seconds, and then for the
-   * last commits of the topic's consumer groups. It rejects with `TIMEOUT` and their lag if they stall, and with
-   * `INVALID_STATE` if the sink's function throws.
+   * With {@link TrafficOptions.sink}, it waits for the ids to arrive there, and then for the last commits of the topic's consumer
+   * groups. By default it gives up after 90 seconds without progress, whereas `timeoutMs` limits the whole wait. It rejects
+   * with `TIMEOUT` and their lag if they stall, and with `INVALID_STATE` if the sink's function throws.
    *
    * Rejects with `TIMEOUT` if a send does not settle, and with `INVALID_STATE` if none was acknowledged.
    * Rejects with `INVALID_STATE` if request faults or disk faults of the test were in force during the traffic, and none has hit.
@@ -167,7 +170,12 @@ export class Traffic {
       const faults = await this.#stopSending(options);
       const [risk] = findFaultsWithoutHit(await Promise.all(faults.map((fault) => fault.info())));
       if (risk !== undefined) throw new ClusterError("INVALID_STATE", explainRisk(risk));
-      return await this.#compare(options, true);
+      const { onCheck } = new LikelyLoss(this.#comparer.sinkName);
+      const result = await this.#compare({ ...options, checksDuplicates: true, onCheck });
+      const { acknowledged, failed, lost, duplicated, stall } = result;
+      if (stall === undefined) return { acknowledged, failed, lost, duplicated };
+      const loss = `${lost.length} of ${acknowledged.length} acknowledged ids are lost, such as "${lost[0]}". `;
+      throw new ClusterError("TIMEOUT", (lost.length > 0 ? loss : "") + stall);
     } finally {
       this.#comparer.isWatching = false;
     }
@@ -183,15 +191,32 @@ export class Traffic {
   ): Promise<TrafficEvidence> {
     try {
       const faultIds = (await this.#stopSending(options)).map(({ id }) => id);
-      const result = await this.#compare(options, checksDuplicates);
+      const { sinkName, topics } = this.#comparer;
       const { startMs = 0 } = (await this.#beginning) ?? {};
-      const traffic = { ...this.#comparer.topics, startMs, faultIds, allow };
-      // After a loss, the audit only explains it.
-      const audit = await this.#cluster.audits?.run(traffic).catch((error: unknown) => {
-        if (result.lost.length === 0) throw error;
-      });
-      const consumers = this.#comparer.consumersOf(options);
-      return { ...result, topic: this.#topic.name, consumers, audit: audit ?? null };
+      const { indexes, settledMs } = this.#sender;
+      const timeOf = (id: string): number =>
+        startMs + (settledMs[indexes.get(id) ?? 0] ?? 0) - this.#createdMs;
+      const isHarmed = ({ lost, duplicated }: Outcome): boolean =>
+        lost.length > 0 || (checksDuplicates && duplicated.length > 0);
+      const auditOf = async (outcome: Outcome): Promise<AuditReport | undefined> =>
+        this.#cluster.audits?.run({
+          ...topics,
+          startMs,
+          faultIds,
+          allow,
+          ...(isHarmed(outcome) && {
+            sends: await this.#comparer.sendsOf(outcome, timeOf, options),
+          }),
+        });
+      const likely = new LikelyLoss(sinkName, auditOf);
+      const result = await this.#compare({ ...options, checksDuplicates, onCheck: likely.onCheck });
+      // After a loss or a stall, the audit only explains it.
+      const audit =
+        likely.failedAudit ??
+        (await auditOf(result).catch((error: unknown) => {
+          if (!isHarmed(result) && result.stall === undefined) throw error;
+        }));
+      return { ...result, sinkName, isCutShort: likely.failedAudit !== null, audit: audit ?? null };
     } finally {
       this.#comparer.isWatching = false;
     }
@@ -218,10 +243,10 @@ export class Traffic {
     );
   }
 
-  async #compare(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
+  async #compare(options: CompareOptions): Promise<TrafficResult & Outcome> {
     const { acknowledged, failed } = this.#sender;
     const isKilled = this.#cluster.countCrashes() > this.#earlierCrashCount;
-    const comparison = await this.#comparer.compare(options, checksDuplicates, isKilled);
+    const comparison = await this.#comparer.compare(options, isKilled);
     return { acknowledged: [...acknowledged], failed: [...failed], ...comparison };
   }
 
@@ -273,7 +298,7 @@ export class Traffic {
   }
 }
 
-function maxAcksInARow(outcomes: readonly Outcome[]): number {
+function maxAcksInARow(outcomes: readonly SendOutcome[]): number {
   let max = 0;
   let current = 0;
   for (const outcome of outcomes) {

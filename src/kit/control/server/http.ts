@@ -145,7 +145,7 @@ async function loadApp(
   // Fastify's messages do not name the limits.
   const onError: ServerRules["sendError"] = (error, request, reply) => {
     if (error instanceof fastify.errorCodes.FST_ERR_CTP_BODY_TOO_LARGE)
-      error.message = `The request body is too large: the limit is ${rules.maxBodyBytes} bytes`;
+      error.message = `The request body is too large: the limit is ${request.routeOptions.bodyLimit} bytes`;
     if (error instanceof fastify.errorCodes.FST_ERR_MAX_PARAM_LENGTH)
       error.message = `A parameter in the path is too long: the limit is ${MAX_PARAMETER_LENGTH} characters`;
     rules.sendError(error, request, reply);

@@ -16,10 +16,17 @@ export const AUDIT_OPERATIONS = {
     return audit(supervisor, { ...input, testFaults });
   },
 
-  async auditTraffic(supervisor, { topic, sinkTopic = topic, startMs, faultIds = [], ...options }) {
+  async auditTraffic(supervisor, { topic, sinkTopic, startMs, faultIds = [], sends, ...options }) {
     const testFaults = await supervisor.faults.ofTest(faultIds);
-    const topics = [...new Set([topic, sinkTopic])];
-    return audit(supervisor, { ...options, topics, trafficStartMs: startMs, testFaults });
+    const topics = [...new Set([topic, sinkTopic ?? topic])];
+    const trafficCount = sends && { topic, sinkTopic: sinkTopic ?? null, sends };
+    return audit(supervisor, {
+      ...options,
+      topics,
+      trafficStartMs: startMs,
+      trafficCount,
+      testFaults,
+    });
   },
 
   beginTraffic({ timeline, faults }) {

@@ -11,7 +11,7 @@ import { readGroups, readIds, readTopic } from "./read-topic.ts";
 import { brokerWithId, infoOf, receiversOf } from "./selectors.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { Deadline, Pending } from "../../../client/wait.ts";
-import { diagnoseWrites } from "./write-diagnosis.ts";
+import { diagnoseFetches, diagnoseWrites, type StallEvidence } from "./stall-diagnosis.ts";
 import type { Handlers, Supervisor } from "./supervisor.ts";
 import { restoreAfterWipes } from "./node-operations.ts";
 
@@ -90,17 +90,26 @@ export const QUERY_OPERATIONS = {
     return readGroups(supervisor.admin(supervisor.deadline({})), supervisor.nodes, topic);
   },
 
-  async diagnoseWrites(supervisor, input) {
-    const { topic, durationMs } = input;
+  async diagnoseWrites(supervisor, { topic, durationMs }) {
     const sinceMs = Date.now() - durationMs;
-    const requests = await supervisor.requestFaults.read(
-      { api: "Produce", topic },
-      supervisor.nodes,
-    );
-    const snapshot = await supervisor.snapshot();
-    return diagnoseWrites(topic, sinceMs, { snapshot, faults: supervisor.faultHistory, requests });
+    return diagnoseWrites(topic, sinceMs, await evidenceOf(supervisor, "Produce", topic));
+  },
+
+  async diagnoseFetches(supervisor, { topic, durationMs }) {
+    const period = { sinceMs: Date.now() - durationMs, durationMs };
+    const evidence = await evidenceOf(supervisor, "Fetch", topic);
+    return { sentences: diagnoseFetches(topic, period, evidence) };
   },
 } satisfies Partial<Handlers>;
+
+async function evidenceOf(
+  supervisor: Supervisor,
+  api: "Produce" | "Fetch",
+  topic: string,
+): Promise<StallEvidence> {
+  const requests = await supervisor.requestFaults.read({ api, topic }, supervisor.nodes);
+  return { snapshot: await supervisor.snapshot(), faults: supervisor.faultHistory, requests };
+}
 
 async function waitForPartition(
   supervisor: Supervisor,

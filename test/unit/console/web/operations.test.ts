@@ -30,6 +30,7 @@ test("the pages call every operation of the control API that they have no equiva
     "recordTraffic",
     "auditTraffic",
     "diagnoseWrites",
+    "diagnoseFetches",
     "waitForIsr",
     "waitForLeaderChange",
     "addPartitions",

@@ -68,7 +68,10 @@ const ROWS = Object.entries(SHOWN_BY);
 const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transactions.py" } as const;
 
 /** For each remedy of the guide to kill tests that the corpus lacks, the test that loses records without it, and none with it. */
-const SHOWN_IN_GUIDE = { "wait-for-each-send": "examples/kill-tests/idempotence.test.js" };
+const SHOWN_IN_GUIDE = {
+  "wait-for-each-send": "examples/kill-tests/idempotence.test.js",
+  "keep-records": "test/e2e/kit/traffic-causes.test.ts",
+};
 
 /** Returns the saved timeline of a variant or a pitfall, if it has one. */
 function timelineOf(name: string): string | undefined {

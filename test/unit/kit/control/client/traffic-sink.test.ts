@@ -5,7 +5,9 @@ import type { TrafficOptions } from "../../../../../src/kit/control/client/traff
 import type { TrafficCluster } from "../../../../../src/kit/control/client/traffic-topic.ts";
 import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import { toHaveNoDataLoss } from "../../../../../src/runners/matchers.ts";
-import { auditReport, DUPLICATED, LOST } from "../../../../support/audit-reports.ts";
+import type { InputOf } from "../../../../../src/kit/control/api/operations.ts";
+import { Script } from "../../../audit/checks/support/script.ts";
+import { auditReport, LOST } from "../../../../support/audit-reports.ts";
 import { failure, pageOf, silenceWarnings, start } from "./traffic-support.ts";
 
 expect.extend({ toHaveNoDataLoss });
@@ -44,12 +46,13 @@ async function sendAndConsume(
     isFull = ids.push(id) === count;
     return Promise.resolve(state.topic.push(id));
   };
+  const stderr = silenceWarnings();
   const all = { sink: () => state.rows, ratePerSecond: 100, ...options };
   const { traffic, close } = start(send, state.topic, all, { readGroups, ...overrides });
   while (ids.length < count) await vi.advanceTimersByTimeAsync(10);
   state.rows = [...ids];
   state.committed = ids.length;
-  return { traffic, close, state, ids };
+  return { traffic, close, state, ids, stderr };
 }
 
 /** Lets time pass until `promise` settles, and returns how much. `changes` happen at their times, in ms. */
@@ -85,6 +88,7 @@ describe("a row", () => {
     ["an object with a bytea", (id) => ({ payload: Buffer.from(id) })],
     ["an object with an ArrayBuffer", (id) => ({ blob: new TextEncoder().encode(id).buffer })],
     ["an object with a Set", (id) => ({ orders: new Set([id]) })],
+    ["an id in upper case", (id) => ({ id: id.toUpperCase() })],
     ["an array that has the id twice", (id) => [id, { id }]],
   ])("may be %s", async ([, rowOf]) => {
     const { traffic, state, ids } = await sendAndConsume();
@@ -229,6 +233,68 @@ describe("an id that the sink lacks", () => {
     expect((await result).lost).toEqual([ids[2]]);
   });
 
+  test.for<
+    [
+      string,
+      (
+        state: { rows: unknown[]; committed: number | null },
+        ids: string[],
+        step: number,
+      ) => unknown,
+    ]
+  >([
+    ["rows arrive", (state, ids, step) => (state.rows = ids.slice(0, step * 2))],
+    [
+      "the group commits",
+      (state, ids, step) =>
+        Object.assign(state, { committed: step * 2, rows: step === 5 ? ids : [] }),
+    ],
+  ])("is awaited beyond the default timeout while %s", async ([, advance]) => {
+    const { traffic, state, ids } = await sendAndConsume();
+    Object.assign(state, { rows: [], committed: 0 });
+    const steps = [1, 2, 3, 4, 5].map(
+      (step) => [step * 60_000, () => advance(state, ids, step)] as const,
+    );
+    const commit = { 301_000: () => (state.committed = 10) };
+    expect(
+      await settled(traffic.stop(), { ...Object.fromEntries(steps), ...commit }),
+    ).toMatchObject(CLEAN);
+  });
+
+  test.for<[string, TrafficOptions]>([
+    ["a service is working off its queue", { sink: "orders" }],
+    ["its consumer has yet to join", {}],
+  ])("is no likely loss while %s", async ([, options]) => {
+    const { traffic, state, ids, stderr } = await sendAndConsume(options, {
+      readGroups: () => Promise.resolve([]),
+    });
+    const sink = options.sink === undefined ? state.rows : state.topic;
+    sink.length = 0;
+    const startMs = options.sink === undefined ? 20_000 : 1000;
+    const steps = ids.map((id, at) => [startMs + at * 2000, () => sink.push(id)] as const);
+    expect(await settled(traffic.stop(), Object.fromEntries(steps))).toMatchObject(CLEAN);
+    expect(stderr).not.toHaveBeenCalled();
+  });
+
+  test("is not awaited beyond timeoutMs, and its slow consumer is not called stalled", async () => {
+    const { traffic, state, ids } = await sendAndConsume();
+    Object.assign(state, { rows: [], committed: 0 });
+    const steps = ids.map((id, at) => [(at + 1) * 1000, () => state.rows.push(id)] as const);
+    const error = await settled(traffic.stop({ timeoutMs: 5000 }), Object.fromEntries(steps)).catch(
+      String,
+    );
+    expect(error).toMatch(/after 5000 ms .*still making progress: raise timeoutMs/);
+    expect(error).not.toContain("stalled");
+  });
+
+  test("is reported as lost before the stall of later ids", async () => {
+    const { traffic, state, ids } = await sendAndConsume();
+    Object.assign(state, { rows: ids.slice(1, 7), committed: 7 });
+    await expect(settled(traffic.stop())).rejects.toThrow(
+      /^1 of 10 acknowledged ids are lost, .*committed past 3 .*stalled/,
+    );
+  });
+
   test("is lost if the topic lacks it too", async () => {
     const { traffic, state, ids } = await sendAndConsume();
     state.rows.pop();
@@ -257,7 +323,10 @@ describe("an id that the sink lacks", () => {
     Object.assign(state, change);
     const result = settled(traffic.stop());
     await expect(result).rejects.toMatchObject(
-      failure("TIMEOUT", `committed past 3, such as "${ids[7]}"`),
+      failure(
+        "TIMEOUT",
+        `committed past 3 acknowledged ids that the sink lacks, such as "${ids[7]}"`,
+      ),
     );
     await expect(result).rejects.toThrow(lag);
   });
@@ -385,6 +454,7 @@ function auditsOf(result: AuditReport | Error = auditReport(), topics = ["orders
       begin: () => Promise.resolve({ startMs: 0, faultIds: [] }),
       record: vi.fn(() => Promise.resolve()),
       run: () => (result instanceof Error ? Promise.reject(result) : Promise.resolve(result)),
+      diagnoseFetches: () => Promise.resolve(["Node 1 has had no Fetch request."]),
       listTopics: () => Promise.resolve(topics),
     },
   };
@@ -462,43 +532,175 @@ describe("the matcher", () => {
     );
   const lost = { ...LOST, topic: "orders", count: 5 };
 
-  test("gives the count, three ids, and the audit's cause and fix", async () => {
-    const { traffic, state, ids } = await sendAndConsume({ sink: undefined }, auditWith([lost]));
-    state.topic.splice(1, 5);
-    const message = await messageOf(expect(traffic).toHaveNoDataLoss());
-    expect(message).toBe(
-      `5 lost of 10 acknowledged ids 5 were stored in topic orders, and then lost, such as: ${ids.slice(1, 4).join(" ")} ` +
-        `Found: ${lost.message} Cause: ${lost.cause} Fix: ${lost.fix.text}`,
+  /** Starts a traffic whose audit is the real one, of the ledger that a test then writes with `script`. */
+  async function sendAndAudit(options: TrafficOptions = {}) {
+    const script = new Script();
+    const run = ({ topic, sinkTopic, sends }: InputOf<"auditTraffic">) =>
+      script.audit({ trafficCount: sends && { topic, sinkTopic: sinkTopic ?? null, sends } });
+    const audits = {
+      ...auditsOf().audits,
+      run,
+      begin: () => Promise.resolve({ startMs: script.nowMs, faultIds: [] }),
+    };
+    const sent = await sendAndConsume(options, { audits });
+    const failureOf = (given = {}) => messageOf(expect(sent.traffic).toHaveNoDataLoss(given));
+    return { ...sent, script, failureOf };
+  }
+
+  /** The cluster loses the last three ids, and the consumer stops before the two ids that precede them. */
+  async function loseAndStall() {
+    const audited = await sendAndAudit();
+    const { script, state, ids } = audited;
+    script.send(ids, { acks: 1 });
+    script.fault("kill", [1]);
+    script.elect(2, { keep: 7 });
+    Object.assign(state, { rows: ids.slice(0, 5), committed: 5 }).topic.splice(7);
+    return audited;
+  }
+
+  test("gives each lost id a place, with three examples, a cause and a fix", async () => {
+    const { traffic, script, state, ids, failureOf } = await sendAndAudit({ sink: undefined });
+    script.send(ids.slice(0, 3), { acks: 1 });
+    script.send([ids[3]!], { result: "NOT_LEADER_OR_FOLLOWER" });
+    script.fault("kill", [1]);
+    script.elect(2, { keep: 2 });
+    state.topic.splice(2);
+    const message = await failureOf();
+    expect(message).toMatch(/^8 lost of 10 acknowledged ids /);
+    const inRequest = "1 was last seen in a Produce request to topic orders:";
+    expect(message).toContain(`${inRequest} ${ids[2]} Cause: With acks=1`);
+    expect(message).toContain(
+      `${inRequest} ${ids[3]} Cause: The Produce request with these records failed`,
     );
+    expect(message).toContain(
+      `6 were last seen in the application, before any Produce request, such as: ${ids.slice(4, 7).join(" ")} Cause: No write`,
+    );
+    expect(message.match(/ Fix: /g)).toHaveLength(3);
     expect(await messageOf(expect(traffic).not.toHaveNoDataLoss())).toBe("passed");
   });
 
+  test("does not say that a record with a reused sequence was stored, and gives its duplicate the same fix", async () => {
+    const { script, state, ids, failureOf } = await sendAndAudit({ sink: undefined });
+    script.connect("app", "", 2);
+    script.send([ids[0]!], { sequence: 0, result: "no-response", isStored: true });
+    script.send([ids[1]!], { sequence: 0, ackAt: 0 });
+    script.send([ids[0]!], { sequence: 1 });
+    script.send(ids.slice(2), { sequence: 2 });
+    state.topic[1] = ids[0]!;
+    const message = await failureOf({ failOn: ["duplicated"] });
+    expect(message).toMatch(/last seen in a Produce request .* without storing them/);
+    expect(message).not.toMatch(/(was|were) stored in/);
+    expect(message.match(/Fix: Wait for each send/g)).toHaveLength(2);
+  });
+
+  test.for([undefined, () => []])(
+    "names retention as the cause, with the sink %s",
+    async (sink) => {
+      const { script, state, ids, failureOf } = await sendAndAudit({ sink });
+      script.send(ids);
+      script.trim(10);
+      state.topic.splice(0);
+      expect(await failureOf()).toMatch(
+        /10 were last seen in topic orders, .* Cause: .*retention.* Fix: Raise retention.ms/,
+      );
+    },
+  );
+
   test.for([
-    ["has no loss", auditWith([]), "1 was never stored in topic orders:"],
-    ["has that of another topic", auditWith([{ ...lost, topic: "other" }]), "never stored"],
-    ["fails", auditsOf(new Error("The ledger is off.")), "1 was not in topic orders:"],
-    ["does not exist", {}, "1 was not in topic orders:"],
-  ] as const)("names no cause if the audit %s", async ([, overrides, fate]) => {
-    const { traffic, state } = await sendAndConsume({ sink: undefined }, overrides);
+    ["fails", auditsOf(new Error("The ledger is off."))],
+    ["does not exist", {}],
+  ] as const)("gives only the count if the audit %s", async ([, overrides]) => {
+    const { traffic, state, ids } = await sendAndConsume({ sink: undefined }, overrides);
     state.topic.splice(1, 1);
-    const message = await messageOf(expect(traffic).toHaveNoDataLoss());
-    expect(message).toContain(fate);
-    expect(message).not.toContain("Cause:");
+    expect(await messageOf(expect(traffic).toHaveNoDataLoss())).toBe(
+      `1 lost of 10 acknowledged ids 1 was not in topic orders: ${ids[1]}`,
+    );
   });
 
   test("tells the consumer's losses and duplicates from the producer's", async () => {
-    const duplicated = { ...DUPLICATED, topic: "orders" };
-    const { traffic, state, ids } = await sendAndConsume({}, auditWith([duplicated]));
-    state.topic.push(ids[1]!);
-    state.committed = 11;
-    state.rows = [...ids.slice(1), ids[1], ids[2]];
-    const message = await messageOf(expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] }));
+    const { script, state, ids, failureOf } = await sendAndAudit();
+    script.join();
+    script.wait(5000);
+    script.send([ids[1]!], { result: "no-response", isStored: true });
+    script.send([ids[1]!]);
+    script.send([ids[0]!, ...ids.slice(2)]);
+    script.fetch(0, 10);
+    script.fetch(3, 3);
+    script.commit(11);
+    state.topic.splice(0, 2, ids[1]!, ids[1]!, ids[0]!);
+    Object.assign(state, { committed: 11, rows: [...ids.slice(1), ids[1], ids[2]] });
+    const message = await failureOf({ failOn: ["duplicated"] });
+    expect(message).not.toContain(" (--");
     expect(message).toContain("1 lost and 2 duplicated of 10 acknowledged ids");
-    expect(message).toContain(`consumed by group billing without an output in the sink: ${ids[0]}`);
-    expect(message).toContain(`stored more than once in topic orders: ${ids[1]} Found:`);
-    expect(message).toContain(
-      `written to the sink more than once, although topic orders has no equal copy: ${ids[2]}`,
+    expect(message).toContain(`last seen in a Fetch response to group billing: ${ids[0]}`);
+    expect(message).toContain(`more than once: ${ids[1]} Cause: The first Produce request`);
+    expect(message).toContain(`more than once: ${ids[2]} Cause: The consumer went back`);
+  });
+
+  test("names recordsPerSend for an id that has only some of its rows", async () => {
+    const { script, state, ids, failureOf } = await sendAndAudit({ recordsPerSend: 2 });
+    script.send(ids);
+    script.fetch(0, 9);
+    script.commit(10);
+    state.rows = ids.flatMap((id) => [`debit ${id}`, `credit ${id}`]).slice(1);
+    expect(await failureOf()).toMatch(/^1 lost .* Some of their outputs arrived.*recordsPerSend/);
+  });
+
+  test("blames an early commit if the test has killed the consumer", async () => {
+    const { script, state, ids, failureOf } = await sendAndAudit();
+    script.join();
+    script.send(ids);
+    script.fetch(0, 9);
+    script.commit(10);
+    script.fault("application-crash");
+    state.rows.pop();
+    expect(await failureOf()).toMatch(
+      /already committed past them when the process ended.* Fix: Commit only after/,
     );
+  });
+
+  test("tells of a loss first, and then of the stall and its cause", async () => {
+    const { failureOf } = await loseAndStall();
+    expect(await failureOf({ timeoutMs: 1000 })).toMatch(
+      /^3 lost and 2 outstanding of 10 .* Cause: With acks=1 .* These are stalled.* no Fetch request/,
+    );
+  });
+
+  test("rejects for a stall alone, also when negated", async () => {
+    const { traffic, script, state, ids } = await sendAndAudit();
+    script.send(ids);
+    Object.assign(state, { rows: ids.slice(0, 5), committed: 5 });
+    await expect(settled(expect(traffic).not.toHaveNoDataLoss()!)).rejects.toMatchObject(
+      failure("TIMEOUT", "Node 1 has had no Fetch request."),
+    );
+  });
+
+  test("ends its wait once the audit has failed, and calls only a certain loss lost", async () => {
+    const { script, state, failureOf } = await loseAndStall();
+    script.join();
+    script.fetch(0, 4);
+    script.commit(5);
+    state.rows.shift();
+    const message = await failureOf();
+    expect(message).toMatch(/^3 lost and 1 likely lost and 2 outstanding of 10 /);
+    expect(message).toContain("has not waited any longer for 2 more ids");
+    expect(message).not.toContain("stalled");
+  });
+
+  test("prints a likely loss once, and passes if the record arrives after all", async () => {
+    const { traffic, script, state, ids, stderr } = await sendAndAudit();
+    script.join();
+    script.send(ids);
+    script.fetch(0, 9);
+    script.commit(10);
+    state.rows.pop();
+    stderr.mockImplementationOnce(() => state.rows.push(ids[9]) > 0);
+    await settled(expect(traffic).toHaveNoDataLoss()!);
+    expect(stderr.mock.calls.join().match(/Likely.*\n.*/g)).toEqual([
+      expect.stringMatching(
+        /1 accepted record missing from the sink\n +Cause: The application fetched/,
+      ),
+    ]);
   });
 
   test("fails if every id has arrived, but the audit has found a loss", async () => {
@@ -522,22 +724,14 @@ describe("the matcher", () => {
     expect(await settled(traffic.stop())).toMatchObject(CLEAN);
   });
 
-  test("gives a hint for a duplicate that the audit cannot explain", async () => {
-    const { traffic, state, ids } = await sendAndConsume({ sink: undefined }, auditWith([]));
-    state.topic.push(ids[1]!);
-    const message = await messageOf(expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] }));
-    expect(message).toMatch(/Hint: .*not a second send by your code/);
-  });
-
   test("warns of duplicates that do not fail it, and says what a pass has assumed", async () => {
-    const write = silenceWarnings();
     const report = auditReport({
       assumptions: [{ code: "fsync", topics: ["refunds"], message: "" }],
     });
-    const { traffic, state, ids } = await sendAndConsume({}, auditsOf(report));
+    const { traffic, state, ids, stderr } = await sendAndConsume({}, auditsOf(report));
     state.rows.push(ids[0]);
     expect(await messageOf(expect(traffic).toHaveNoDataLoss())).toBe("passed");
-    expect(write.mock.calls.join()).toMatch(
+    expect(stderr.mock.calls.join()).toMatch(
       /Assumed for refunds: fsync.*1 of 10 ids are duplicated/s,
     );
     expect(await messageOf(expect(traffic).not.toHaveNoDataLoss())).toContain("Expected a loss");

@@ -138,6 +138,16 @@ describe("operations", () => {
     expect(calls).toEqual([]);
   });
 
+  test("has a higher limit for the audit of a traffic", async () => {
+    const { send } = await serve();
+    const body = '{"topic":"orders","startMs":0}'.padEnd(MAX_BODY_BYTES + 1);
+    expect((await send("/v1/audit-traffic", { headers: JSON_TYPE, body })).status).toBe(200);
+    const headers = { ...JSON_TYPE, "content-length": 2 ** 25 + 1 };
+    expect(await send("/v1/audit-traffic", { headers })).toEqual(
+      failure(413, "INVALID_ARGUMENT", "limit is 33554432 bytes"),
+    );
+  });
+
   test.each([
     [new ClusterError("INVALID_STATE", "Node 2 is killed"), 409, "INVALID_STATE"],
     [new ClusterError("TIMEOUT", "Node 2 is killed"), 504, "TIMEOUT"],

@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
 import type { LoggedRequest } from "../../../../../src/kit/control/api/types.ts";
 import {
+  diagnoseFetches,
   diagnoseWrites,
-  type WriteEvidence,
-} from "../../../../../src/kit/targets/supervisor/write-diagnosis.ts";
+  type StallEvidence,
+} from "../../../../../src/kit/targets/supervisor/stall-diagnosis.ts";
 
 const WAIT_START_MS = 100;
 
@@ -16,7 +17,7 @@ function produce(node: number, timestampMs: number, errors: string[] | null = []
 function diagnose(
   leaders: (number | null)[],
   requests: LoggedRequest[],
-  faults: WriteEvidence["faults"] = [],
+  faults: StallEvidence["faults"] = [],
 ) {
   const partitions = leaders.map((leader, partition) => {
     return { topic: "orders", partition, leader, replicas: [1, 2], isr: [1, 2], elr: [] };
@@ -72,4 +73,28 @@ test("lists only the faults that are in force", () => {
     { description: "Node 2 was paused", endMs: null },
   ];
   expect(diagnose([], [], faults).sentences).toEqual(["Active faults: Node 2 was paused."]);
+});
+
+test.for([
+  [
+    produce(1, 200, ["KAFKA_STORAGE_ERROR"]),
+    "1 Fetch request in the last 2 s. Its last response had the error KAFKA_STORAGE_ERROR.",
+  ],
+  [
+    produce(1, 50, null),
+    "no Fetch request in the last 2 s. It has not responded to an earlier one.",
+  ],
+  [produce(1, 50), "no Fetch request in the last 2 s."],
+] as const)("describes the Fetch requests of a stalled consumer: %$", ([request, words]) => {
+  const partitions = [
+    { topic: "orders", partition: 0, leader: 1, replicas: [1], isr: [1], elr: [] },
+  ];
+  const evidence = {
+    snapshot: { partitions, topicProblems: () => [] },
+    faults: [],
+    requests: [request],
+  };
+  expect(diagnoseFetches("orders", { sinceMs: WAIT_START_MS, durationMs: 2000 }, evidence)).toEqual(
+    [`Node 1, the leader of orders-0, has had ${words}`],
+  );
 });

@@ -1,0 +1,97 @@
+// The part of the table in operations.ts through which a traffic (`keepSending`) gets its audit and its diagnoses.
+import * as z from "zod";
+import { input } from "../../../base/schema-builders.ts";
+import { schemaOf } from "../../../faults/table.ts";
+import { auditReport } from "./audit-schemas.ts";
+import { allow, count, faultIds, wait } from "./schemas.ts";
+
+const { topic } = schemaOf("move-leader");
+const nothing = input({});
+const sinkTopic = topic
+  .optional()
+  .describe("The topic in which the traffic counts, unless its sink is a function");
+const countedSend = z.object({
+  id: z.string(),
+  timeMs: z.number(),
+  partition: count.optional(),
+  offset: count.optional(),
+  arrived: z.enum(["none", "some", "all"]),
+  isDuplicated: z.boolean(),
+});
+
+export const TRAFFIC_OPERATIONS = {
+  beginTraffic: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Read the time of the audits' clock, and the faults that are in force",
+    input: nothing,
+    output: z.object({ startMs: z.number(), faultIds: z.array(count) }),
+  },
+  recordTraffic: {
+    group: "Topics and groups",
+    kind: "mutation",
+    summary: "Tell later audits that a traffic has counted its records in its topic or its sink",
+    input: input({
+      topic,
+      sinkTopic,
+      earlyCommitCount: count.describe(
+        "The records that were committed while the sink lacked them",
+      ),
+    }),
+    output: nothing,
+    arguments: ["topic"],
+    example: { topic: "orders", earlyCommitCount: 0 },
+  },
+  auditTraffic: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Audit what has happened to a traffic's topic and its sink since it began",
+    input: input({
+      topic,
+      sinkTopic,
+      startMs: z.number().describe("When the traffic began, from begin-traffic"),
+      sends: z
+        .array(countedSend)
+        .optional()
+        .describe("Each send and what the sink has of it, to explain losses and duplicates"),
+      faultIds,
+      allow,
+      ...wait,
+    }),
+    output: auditReport,
+    arguments: ["topic"],
+    example: { topic: "orders", startMs: 0 },
+  },
+  diagnoseWrites: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Say why writes to a topic stall: its problems, the faults, and its leaders' requests",
+    input: input({
+      topic,
+      durationMs: count.describe("How far to look back for Produce requests, in milliseconds"),
+    }),
+    output: z.object({
+      sentences: z.array(z.string()),
+      oldLeaders: z
+        .array(z.int())
+        .describe("The former leaders that got the last request for a partition"),
+    }),
+    arguments: ["topic"],
+    commandDefaults: { durationMs: 10_000 },
+    example: { topic: "orders", durationMs: 10_000 },
+  },
+  diagnoseFetches: {
+    group: "Topics and groups",
+    kind: "query",
+    summary:
+      "Say why a topic's consumers stall: its problems, the faults, and its leaders' requests",
+    input: input({
+      topic,
+      durationMs: count.describe("How far to look back for Fetch requests, in milliseconds"),
+    }),
+    output: z.object({ sentences: z.array(z.string()) }),
+    arguments: ["topic"],
+    commandDefaults: { durationMs: 10_000 },
+    example: { topic: "orders", durationMs: 10_000 },
+  },
+} as const;
