@@ -38,6 +38,7 @@ export type RunFact =
   | WriteHeldEvent
   | DependencyCallEvent
   | OtherServerEvent
+  | PlacesEvent
   | TopicConfigEvent
   | GroupLagEvent
   | DescriptionEvent
@@ -65,6 +66,8 @@ export interface RunBeginEvent {
   readonly startTimeoutMs: number;
   /** Null if it follows from the application's own timeouts. */
   readonly recoveryTimeoutMs: number | null;
+  /** Set if the finding `blocked` is an error. */
+  readonly failsOnBlock?: boolean | undefined;
   /** How long a command may run on after the last fault. */
   readonly commandTimeoutMs: number;
   readonly dependencies: readonly DependencyDescription[];
@@ -382,6 +385,16 @@ export interface OtherServerEvent {
   readonly address: string;
   /** The value of `--dependency` that names it: a variable with its address, or else `NAME=ADDRESS`. */
   readonly dependency?: string;
+}
+
+/**
+ * The run's view of the files and servers in which the application can keep an input. A run without this event has no
+ * such view.
+ */
+export interface PlacesEvent {
+  readonly kind: "places";
+  /** What the application has just used that the run cannot see into. Null if the run notices any such use from now on. */
+  readonly hidden: "file" | "server" | "program" | null;
 }
 
 /** The effect of a call on the dependency, regardless of the response that the application got. */

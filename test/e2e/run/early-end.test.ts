@@ -4,14 +4,13 @@ import type { Reporter } from "../../../src/audit/report/model/reporter.ts";
 import { expectFormatsToAgree, screenOf } from "../../unit/audit/checks/support/formats.ts";
 import { reportIn, run, test } from "./support.ts";
 
-/** The README's run, with a shorter wait for the missing records. */
+/** The README's run. */
 const BILLING = {
   command: [process.execPath, resolve("examples/billing.mjs")],
   feed: "topic:orders",
   expect: ["topic:invoices"],
   faults: ["quick"],
   bail: true,
-  recoveryTimeoutMs: 15_000,
 };
 
 describe.concurrent("all formats have the same steps and counts", () => {

@@ -16,7 +16,8 @@ const PIPELINE = {
 describe.concurrent("an invalid record", () => {
   test("blocks a service that exits at it, until its group is moved", async ({ folder }) => {
     const command = [...PIPELINE_WORDS, "--on-invalid", "exit"];
-    const report = await run({ ...PIPELINE, command, report: join(folder, "holdfast-report") });
+    const options = { ...PIPELINE, recoveryTimeoutMs: undefined };
+    const report = await run({ ...options, command, report: join(folder, "holdfast-report") });
     expect(report).toMatchObject({ verdict: "passed", doubts: [] });
     const blocked = report.findings.filter(({ kind }) => kind === "blocked");
     expect(blocked).toMatchObject([{ severity: "warning", topic: "orders", count: 1 }]);

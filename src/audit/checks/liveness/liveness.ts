@@ -10,6 +10,7 @@ import { Completion } from "./completion.ts";
 import { SuccessorGoal } from "./failover-goal.ts";
 import { findBlindSpot, stallOfGroup, stallOfInputs, stallWithoutInput } from "./labels.ts";
 import { type GoalName, ExpiredWaits } from "./expired-waits.ts";
+import { Places } from "./places.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
 import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
 import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "../results/liveness.ts";
@@ -84,6 +85,7 @@ export class Liveness {
   readonly #work: Work;
   readonly #completion: Completion;
   readonly #blocks: Blocks;
+  readonly #places: Places;
   readonly #expiredWaits: ExpiredWaits;
   /** Whether an entry of the option `known` may match a loss or a stall. */
   readonly #mayHarmBeKnown: (run: RunBeginEvent) => boolean;
@@ -120,6 +122,7 @@ export class Liveness {
     this.#completion = new Completion(this.#work);
     this.#expiredWaits = new ExpiredWaits(this.#work);
     this.#blocks = new Blocks(deliveries);
+    this.#places = new Places(this.#work);
   }
 
   /** The recovery timeout: how long the application may make no progress. */
@@ -195,18 +198,20 @@ export class Liveness {
   }
 
   read(event: RunEvent): void {
-    for (const reader of [this.#work, this.#completion, this.#blocks, this.wait])
-      reader?.read(event);
+    const { wait } = this;
+    const readers = [this.#completion, this.#blocks, this.#places, this.#expiredWaits, wait];
+    for (const reader of [this.#work, ...readers]) reader?.read(event);
+    if (wait !== null) wait.provenAtMs = this.#provenAtMs(wait, event);
     if (event.kind === "wait-begin") {
       this.#begin(event, event.timeMs);
     } else if (event.kind === "step-begin") {
       this.#firstAfterCatchUp = Infinity;
     } else if (event.kind === "wait-end") {
-      const wait = must(this.wait, "a wait has begun");
+      const ended = must(wait, "a wait has begun");
       this.wait = null;
-      const silence = wait.silenceUntil(event.timeMs);
-      if (event.isCalledOff === true) this.#callOff(wait.goal, silence);
-      else this.#end(wait.goal, silence);
+      const silence = ended.silenceUntil(event.timeMs);
+      if (event.isCalledOff === true) this.#callOff(ended.goal, silence);
+      else this.#end(ended, silence);
     } else if (event.kind === "cluster-health" && event.problems.length > 0) {
       // A broker has failed without an injected fault, which may be why the previous wait timed out. Do not blame the
       // application.
@@ -237,6 +242,22 @@ export class Liveness {
       hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#wasUnobservable,
       hasCommandSucceeded: hasFinished && !general.some(({ code }) => code === "run-broke"),
     };
+  }
+
+  /** Returns when the evidence ends a wait. A timeout that the user has set is always waited out. */
+  #provenAtMs({ goal, provenAtMs, clockStartMs }: Wait, { kind, timeMs }: RunEvent): number {
+    const { recoveryTimeoutMs, failsOnBlock } = this.#work.run;
+    if (recoveryTimeoutMs !== null) return Infinity;
+    if (this.goalName === "input") {
+      // An application may set a record aside after more attempts than these, and must not fail for that.
+      const mayEnd = failsOnBlock !== true && this.deliveries.irregular.unpassed !== undefined;
+      return mayEnd ? this.#blocks.restarts.provenAtMs(clockStartMs) : Infinity;
+    }
+    if (["request", "output", "input", "wait-end"].includes(kind)) return provenAtMs;
+    const places = this.#places;
+    const areGone =
+      places.areVisible && goal.awaited?.().every((input) => places.isGone(input, timeMs));
+    return areGone === true ? Math.min(provenAtMs, timeMs + TIMES.goneMs) : Infinity;
   }
 
   #begin(event: WaitGoal, beginMs: number): void {
@@ -299,7 +320,8 @@ export class Liveness {
     this.#endRun(this.lastStatus, silence);
   }
 
-  #end(goal: Goal, silence: Silence): void {
+  #end(wait: Wait, silence: Silence): void {
+    const { goal } = wait;
     const name = this.goalName;
     // The last inputs may produce output only when more input follows, as in a window that is still open. The feed has
     // stopped, so a timeout is no stall here. The audit decides whether those inputs are missing.
@@ -312,7 +334,7 @@ export class Liveness {
       name === "check" && !goal.isMet ? stallWithoutInput(this.#work, silence, "check") : null;
     // `Aggregate` decides whether a `--check` command that keeps failing is a finding or a doubt.
     if (name === "check") return;
-    this.#addExpiredWait(status, silence);
+    this.#addExpiredWait(wait, status, silence);
     // `failover` and `idle` waits leave `hasRecovered` unchanged. They happen within a step, which then restarts the broker
     // or resumes the feed. The recovery wait after that step shows whether the application works.
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
@@ -320,11 +342,16 @@ export class Liveness {
     else if (name === "end") this.#endRun(status, silence);
   }
 
-  #addExpiredWait(status: WaitStatus, silence: Silence): void {
-    const inputs = this.#pendingThroughout(silence);
+  #addExpiredWait(
+    { goal, provenAtMs, timeoutAtMs }: Wait,
+    status: WaitStatus,
+    silence: Silence,
+  ): void {
+    const isEarly = provenAtMs < timeoutAtMs && status.state === "overdue";
+    const inputs = isEarly ? (goal.awaited?.() ?? []) : this.#pendingThroughout(silence);
     const timedOut = stallOfInputs(this.#work, silence, inputs, null);
     this.#expiredWaits.add(
-      { name: this.goalName, status, timedOut },
+      { name: this.goalName, status, timedOut, ...(isEarly && { timeoutAtMs }) },
       { wasWorking: this.hasRecovered },
     );
     // A wait that ends in a doubt has not classified its inputs as stalled or missing, so a later wait must await them

@@ -1,4 +1,4 @@
-// Rule `one-wait`: every wait ends when its goal is met, or after one timeout without progress toward that goal.
+// Rule `one-wait`: every wait ends when its goal is met or is known to be out of reach, or after one timeout without progress.
 import type { RunEvent } from "../../../timeline/run-events.ts";
 import type { Silence, WaitStatus } from "../results/liveness.ts";
 import type { Work } from "./work.ts";
@@ -24,6 +24,8 @@ export interface Goal {
 /** A goal and its timeout. A wait begins only when the cluster can serve the application, so an outage uses none of the timeout. */
 export class Wait {
   readonly goal: Goal;
+  /** The time at which the evidence ends the wait before its timeout, or Infinity. */
+  provenAtMs = Infinity;
   readonly #work: Work;
   #progressMs: number;
   /** The recovery timeout. Invariant: it never shrinks, which would move the deadline into the past. */
@@ -36,8 +38,12 @@ export class Wait {
     this.#timeoutMs = work.timeoutMs;
   }
 
-  /** The time at which the wait times out, unless there is progress before then. */
+  /** The time at which the wait ends without its goal, unless there is progress before then. */
   get deadlineMs(): number {
+    return Math.min(this.timeoutAtMs, this.provenAtMs);
+  }
+
+  get timeoutAtMs(): number {
     return this.clockStartMs + (this.goal.timeoutMs ?? this.#timeoutMs);
   }
 

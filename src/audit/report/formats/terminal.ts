@@ -176,7 +176,7 @@ function likelyLines(
   const sequel =
     awaited === undefined
       ? "Press Ctrl-C to get the report now."
-      : `You can stop here with Ctrl-C. In case the records are only late, the run waits ${Math.round(awaited.timeoutMs / 1000)} s for them (--recovery-timeout).`;
+      : `You can stop here with Ctrl-C. In case the records are only late, the run waits up to ${Math.round(awaited.timeoutMs / 1000)} s for them (--recovery-timeout).`;
   return [
     ...log.wrap("", prefix + describeLikelyFinding(finding), "error"),
     ...(audited === undefined

@@ -6,6 +6,8 @@ import { describeDependency } from "../../application/dependencies/spec.ts";
 import { serverVariablesOf } from "../../application/processes/spec.ts";
 import type { SetupRun } from "../../application/processes/setup.ts";
 import { EarlyCommits } from "../../../audit/checks/trial/early-commits.ts";
+import { failingKindsOf } from "../../../audit/checks/verdict/doubts.ts";
+import { SHOWS_STORAGE } from "../../application/execution/process-storage.ts";
 import type { RunBeginEvent } from "../../../timeline/run-events.ts";
 import { Forecast } from "./forecast.ts";
 import { operatorOf } from "./operator.ts";
@@ -14,6 +16,7 @@ import { waitForCheck } from "../phases/check.ts";
 import { FaultPhase } from "../phases/faults.ts";
 import { Monitor } from "../phases/monitor.ts";
 import { Phases } from "../phases/phases.ts";
+import { PlaceWatcher } from "../phases/place-watcher.ts";
 import { Recovery } from "../phases/recovery.ts";
 import { announceRisks } from "./early-risks.ts";
 import { soleBootstrapNodeOf } from "../config/ports.ts";
@@ -48,6 +51,7 @@ export function partsOf(
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
+  watchPlaces(cluster, { ...outputs, ...parts });
   const notify = (sentence: string): void => announcer.notify(sentence);
   const operator = operatorOf(cluster, { application, tracker, state, notify });
   const recovery = new Recovery(state, views.liveness, operator);
@@ -118,19 +122,14 @@ function earlyCommitsOf(
 
 function monitorOf(cluster: TrialCluster, parts: TrialOutputs & ApplicationParts): Monitor {
   const { owned, config } = cluster;
-  const { timeline, application, dependencies, schemaRegistry, tracker, setup } = parts;
+  const { timeline, application, tracker, setup } = parts;
   return new Monitor({
     timeline,
     traffic: parts.views.traffic,
     requestLogPaths: owned.cluster.nodes.map(({ id }) =>
       requestLogPathOf(owned.cluster.dataDir, id),
     ),
-    ownPorts: () => [
-      ...clusterPortsOf(cluster),
-      ...(cluster.stack?.ownPorts ?? []),
-      ...dependencies.relayPorts,
-      ...schemaRegistry.relayPorts,
-    ],
+    ownPorts: () => ownPortsOf(cluster, parts),
     variables: serverVariablesOf(config.given, process.env),
     application,
     tracker,
@@ -139,10 +138,37 @@ function monitorOf(cluster: TrialCluster, parts: TrialOutputs & ApplicationParts
   });
 }
 
-function clusterPortsOf({ owned: { cluster } }: TrialCluster): number[] {
-  return [...cluster.brokers, new URL(cluster.controlUrl).host].flatMap(
-    (address) => parseAddress(address)?.port ?? [],
+/** Watches the application's files and servers, if the run can see them, and that can end a wait early. */
+function watchPlaces(cluster: TrialCluster, parts: TrialOutputs & ApplicationParts): void {
+  const { config, owned, stack, directory } = cluster;
+  const { timeline, application, views } = parts;
+  const mayEndEarly = config.recoveryTimeoutMs === null && config.situation.hasTopicFeed;
+  if (!SHOWS_STORAGE || stack !== undefined || !mayEndEarly) return;
+  timeline.follow(
+    new PlaceWatcher({
+      timeline,
+      application,
+      liveness: views.liveness,
+      ownPorts: () => ownPortsOf(cluster, parts),
+      ownPaths: [
+        owned.cluster.dataDir,
+        ...(directory === null ? [] : [directory.evidence.directory]),
+      ],
+    }),
   );
+}
+
+function ownPortsOf(
+  { owned: { cluster }, stack }: TrialCluster,
+  parts: ApplicationParts,
+): number[] {
+  const addresses = [...cluster.brokers, new URL(cluster.controlUrl).host];
+  return [
+    ...addresses.flatMap((address) => parseAddress(address)?.port ?? []),
+    ...(stack?.ownPorts ?? []),
+    ...parts.dependencies.relayPorts,
+    ...parts.schemaRegistry.relayPorts,
+  ];
 }
 
 function beginningOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
@@ -156,6 +182,7 @@ function beginningOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
     containerAddress: stack?.brokerAddress ?? null,
     startTimeoutMs: finite(startTimeoutMs),
     recoveryTimeoutMs: recoveryTimeoutMs === null ? null : finite(recoveryTimeoutMs),
+    failsOnBlock: failingKindsOf(config.audit).includes("blocked"),
     commandTimeoutMs: finite(commandTimeoutMs),
     dependencies: [...config.dependencies.map(describeDependency), ...(stack?.unrelayed ?? [])],
     known: config.known,

@@ -138,7 +138,7 @@ test("a likely finding has its cause and its fix, and says how long the run will
   expect(text).toContain(
     `1 accepted record missing after lost-ack Cause: ${audited.cause} Fix: ${audited.fix.text}`,
   );
-  expect(text).toContain("waits 90 s for them (--recovery-timeout)");
+  expect(text).toContain("waits up to 90 s for them (--recovery-timeout)");
 });
 
 test("the status makes way for the application's output until its line is complete", () => {
