@@ -18,6 +18,7 @@ export interface LiveTopic {
   /** The value of that config. */
   readonly failureHandling: "holdfast" | "kafka";
   readonly partitionCount: number;
+  readonly isCompacted: boolean;
   /** The partitions whose ISR lacks a replica now. */
   readonly underReplicatedPartitions: readonly number[];
   readonly config: LiveTopicConfig;
@@ -48,6 +49,7 @@ export async function describeTopic(
     broker: failureHandling === undefined ? "kafka" : "holdfast",
     failureHandling: failureHandling === "holdfast" ? "holdfast" : "kafka",
     partitionCount: partitions.length,
+    isCompacted: configs.get("cleanup.policy")?.includes("compact") === true,
     underReplicatedPartitions: partitions
       .filter(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length)
       .map(({ partitionIndex }) => partitionIndex)

@@ -410,7 +410,7 @@ export type CallEffect =
   /** It has been sent, and got no response or an HTTP status of 500 or more. */
   | "unknown";
 
-/** The config of a topic to which the application writes has been read. */
+/** The config of a topic that the application uses has been read. */
 export interface TopicConfigEvent {
   readonly kind: "topic-config";
   readonly topic: string;
@@ -420,6 +420,7 @@ export interface TopicConfigEvent {
     /** The config `flush.messages`, or null for no limit. */
     readonly flushMessages: number | null;
     readonly isUncleanElectionEnabled: boolean;
+    readonly isCompacted?: boolean;
   };
 }
 

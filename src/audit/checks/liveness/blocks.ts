@@ -2,12 +2,10 @@ import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { Deliveries } from "../inputs/deliveries.ts";
 import type { IrregularInput } from "../inputs/irregular-inputs.ts";
 import { endsMembership, MEMBERSHIP_APIS } from "./memberships.ts";
-import { RestartLoop } from "./restart-loop.ts";
 import type { Block, WaitStatus } from "../results/liveness.ts";
 
 /** Labels a wait that has timed out as `blocked` if the application has stopped at an invalid or unusual input (a poison pill). */
 export class Blocks {
-  readonly restarts = new RestartLoop();
   readonly #deliveries: Deliveries;
   readonly #byInput = new Map<number, Block>();
   /** How often the application has exited by itself since the latest wait began. */
@@ -36,7 +34,6 @@ export class Blocks {
   }
 
   read(event: RunEvent): void {
-    this.restarts.read(event);
     if (event.kind === "wait-begin") this.#exitCount = 0;
     else if (event.kind === "process-exit") this.#exitCount += Number(event.ownCode !== undefined);
     else if (event.kind === "step-begin" || event.kind === "process-start")
@@ -71,7 +68,6 @@ export class Blocks {
 
   get #sign(): Block["sign"] {
     if (this.#exitCount > 1) return "exits";
-    if (this.restarts.provenAtMs(0) < Infinity) return "restarts";
     return this.#leftGroups.size > 0 ? "left-group" : "no-progress";
   }
 

@@ -1,4 +1,4 @@
-import type { RunEvent, WaitGoal } from "../../../timeline/run-events.ts";
+import type { WaitGoal } from "../../../timeline/run-events.ts";
 import { noProgress } from "./labels.ts";
 import type { Stall, WaitStatus } from "../results/liveness.ts";
 import type { Work } from "./work.ts";
@@ -11,8 +11,8 @@ interface ExpiredWait {
   readonly status: WaitStatus;
   /** The inputs that were seen to be pending for the whole timeout, described as a stall. */
   readonly timedOut: Stall;
-  /** Set if the wait has ended before this time, because its inputs seemed to be gone. */
-  readonly timeoutAtMs?: number;
+  /** Whether it has ended before its timeout, because those inputs seemed to be gone. */
+  readonly isEarly: boolean;
   /** Set later, if the application recovers or is restarted. Both are copied to the fields of `Stall` with the same names. */
   resumedAt?: number;
   isRestarted?: true;
@@ -21,12 +21,7 @@ interface ExpiredWait {
 /** The waits that have timed out. Each stays in the result even if the application recovers later (rule `harm-stays`). */
 export class ExpiredWaits {
   readonly #work: Work;
-  #all: ExpiredWait[] = [];
-  /** The inputs that seemed to be gone, but have arrived within the timeout and without the run's help. */
-  readonly #inTime = new Set<number>();
-  /** Like `#inTime`, for the current step. A process may flush its memory before the run records that it has exited. */
-  #inTimeInStep: number[] = [];
-  #hasStoppedInStep = false;
+  readonly #all: ExpiredWait[] = [];
 
   constructor(work: Work) {
     this.#work = work;
@@ -53,24 +48,6 @@ export class ExpiredWaits {
 
   get timedOutInputs(): number[] {
     return this.#all.flatMap(({ timedOut }) => timedOut.inputs ?? []);
-  }
-
-  /** Withdraws a wait that has ended early, once all its inputs have arrived in time after all. */
-  read(event: RunEvent): void {
-    for (const { timeoutAtMs = 0, timedOut } of this.#all) {
-      if (event.timeMs > timeoutAtMs) continue;
-      const { justArrived } = this.#work.deliveries;
-      this.#inTimeInStep.push(...justArrived.filter((input) => timedOut.inputs?.includes(input)));
-    }
-    const isStopping = event.kind === "phase" && event.phase === "stopping";
-    this.#hasStoppedInStep ||= event.kind === "process-exit" && event.ownCode === undefined;
-    if (event.kind !== "step-begin" && !isStopping) return;
-    if (!this.#hasStoppedInStep) for (const input of this.#inTimeInStep) this.#inTime.add(input);
-    [this.#inTimeInStep, this.#hasStoppedInStep] = [[], false];
-    this.#all = this.#all.filter(
-      ({ timeoutAtMs, timedOut: { inputs = [] } }) =>
-        timeoutAtMs === undefined || inputs.some((input) => !this.#inTime.has(input)),
-    );
   }
 
   /**
@@ -102,8 +79,8 @@ export class ExpiredWaits {
   /** Returns the stalls and doubts to report, now that the final read of the sinks shows which inputs have arrived after all. */
   finalStatuses(sinks: { readonly isReadable: boolean } | null): WaitStatus[] {
     return this.#all.flatMap(
-      ({ name, status, timedOut, timeoutAtMs, ...afterwards }): WaitStatus | WaitStatus[] => {
-        if (timeoutAtMs !== undefined) return this.#doubtAboutLate(timedOut.inputs ?? []);
+      ({ name, status, timedOut, isEarly, ...afterwards }): WaitStatus | WaitStatus[] => {
+        if (isEarly) return this.#doubtAboutLate(timedOut);
         if (!("stalls" in status)) {
           // The wait ended in a doubt, for example because the application rejected new input. If input that it had already
           // accepted arrived only after the restart, report a stall as well.
@@ -123,12 +100,13 @@ export class ExpiredWaits {
     );
   }
 
-  /** Inputs that have not had their whole timeout cannot be called stalled, but a restart must not hide a stall either. */
-  #doubtAboutLate(inputs: readonly number[]): WaitStatus[] {
+  /** Inputs that have not had their whole timeout cannot be called stalled. But a later step may have cured their stall. */
+  #doubtAboutLate({ inputs = [] }: Stall): WaitStatus[] {
     const { deliveries, timeoutMs } = this.#work;
-    const late = inputs.filter((input) => deliveries.hasArrived(input) && !this.#inTime.has(input));
-    const doubt = { code: "late-arrival", count: late.length, timeoutMs } as const;
-    return late.length === 0 ? [] : [{ state: "unknown", doubt }];
+    const count = inputs.filter((input) => deliveries.hasArrived(input)).length;
+    return count === 0
+      ? []
+      : [{ state: "unknown", doubt: { code: "late-arrival", count, timeoutMs } }];
   }
 
   /**

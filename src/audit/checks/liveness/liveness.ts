@@ -12,6 +12,7 @@ import { findBlindSpot, stallOfGroup, stallOfInputs, stallWithoutInput } from ".
 import { type GoalName, ExpiredWaits } from "./expired-waits.ts";
 import { Places } from "./places.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
+import { RestartLoop } from "./restart-loop.ts";
 import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
 import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "../results/liveness.ts";
 import { type Goal, Wait } from "./wait.ts";
@@ -82,10 +83,11 @@ export class Liveness {
    * and stays so if the application had stalled, or if the run has no sink or cannot stop the input.
    */
   firstTailInput = Infinity;
+  readonly places: Places;
   readonly #work: Work;
   readonly #completion: Completion;
   readonly #blocks: Blocks;
-  readonly #places: Places;
+  readonly #restarts = new RestartLoop();
   readonly #expiredWaits: ExpiredWaits;
   /** Whether an entry of the option `known` may match a loss or a stall. */
   readonly #mayHarmBeKnown: (run: RunBeginEvent) => boolean;
@@ -122,7 +124,7 @@ export class Liveness {
     this.#completion = new Completion(this.#work);
     this.#expiredWaits = new ExpiredWaits(this.#work);
     this.#blocks = new Blocks(deliveries);
-    this.#places = new Places(this.#work);
+    this.places = new Places(this.#work);
   }
 
   /** The recovery timeout: how long the application may make no progress. */
@@ -199,8 +201,8 @@ export class Liveness {
 
   read(event: RunEvent): void {
     const { wait } = this;
-    const readers = [this.#completion, this.#blocks, this.#places, this.#expiredWaits, wait];
-    for (const reader of [this.#work, ...readers]) reader?.read(event);
+    const readers = [this.#work, this.#completion, this.#blocks, this.places, this.#restarts, wait];
+    for (const reader of readers) reader?.read(event);
     if (wait !== null) wait.provenAtMs = this.#provenAtMs(wait, event);
     if (event.kind === "wait-begin") {
       this.#begin(event, event.timeMs);
@@ -246,18 +248,21 @@ export class Liveness {
 
   /** Returns when the evidence ends a wait. A timeout that the user has set is always waited out. */
   #provenAtMs({ goal, provenAtMs, clockStartMs }: Wait, { kind, timeMs }: RunEvent): number {
-    const { recoveryTimeoutMs, failsOnBlock } = this.#work.run;
-    if (recoveryTimeoutMs !== null) return Infinity;
-    if (this.goalName === "input") {
-      // An application may set a record aside after more attempts than these, and must not fail for that.
-      const mayEnd = failsOnBlock !== true && this.deliveries.irregular.unpassed !== undefined;
-      return mayEnd ? this.#blocks.restarts.provenAtMs(clockStartMs) : Infinity;
-    }
+    if (this.#work.run.recoveryTimeoutMs !== null) return Infinity;
+    if (this.goalName === "input")
+      return this.#isAtHarmlessBlock ? this.#restarts.provenAtMs(clockStartMs) : Infinity;
     if (["request", "output", "input", "wait-end"].includes(kind)) return provenAtMs;
-    const places = this.#places;
-    const areGone =
-      places.areVisible && goal.awaited?.().every((input) => places.isGone(input, timeMs));
-    return areGone === true ? Math.min(provenAtMs, timeMs + TIMES.goneMs) : Infinity;
+    const areGone = this.places.areGone(goal.awaited?.() ?? [], timeMs);
+    return areGone ? Math.min(provenAtMs, timeMs + TIMES.goneMs) : Infinity;
+  }
+
+  /** Whether a block would be only a warning. An application may set a record aside after many attempts, and must not fail for that. */
+  get #isAtHarmlessBlock(): boolean {
+    const { run, traffic, inputTopic } = this.#work;
+    const { unpassed } = this.deliveries.irregular;
+    if (unpassed === undefined || run.failsOnBlock === true) return false;
+    const config = traffic.topicConfigs.get(inputTopic ?? "");
+    return unpassed.variant !== "tombstone" || config?.isCompacted === false;
   }
 
   #begin(event: WaitGoal, beginMs: number): void {
@@ -351,7 +356,7 @@ export class Liveness {
     const inputs = isEarly ? (goal.awaited?.() ?? []) : this.#pendingThroughout(silence);
     const timedOut = stallOfInputs(this.#work, silence, inputs, null);
     this.#expiredWaits.add(
-      { name: this.goalName, status, timedOut, ...(isEarly && { timeoutAtMs }) },
+      { name: this.goalName, status, timedOut, isEarly },
       { wasWorking: this.hasRecovered },
     );
     // A wait that ends in a doubt has not classified its inputs as stalled or missing, so a later wait must await them

@@ -1,9 +1,9 @@
 import type { DependencyCallEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { Work } from "./work.ts";
 
-/** The operations of a dependency that cannot store an input. Any other may, in an encoding that hides its id. */
+/** The calls that cannot store an input. Any other may, in an encoding that hides its id. `COMMIT` also names a batch that ends in it. */
 const STORING_NOTHING: ReadonlySet<string> = new Set(
-  "connect BEGIN COMMIT ROLLBACK SAVEPOINT RELEASE SET SHOW CREATE ALTER DROP TRUNCATE".split(" "),
+  "connect BEGIN ROLLBACK SAVEPOINT RELEASE SET SHOW CREATE ALTER DROP TRUNCATE".split(" "),
 );
 
 /**
@@ -30,27 +30,36 @@ export class Places {
     this.#work = work;
   }
 
-  /** Whether the run can see all places now. Otherwise no input is known to be gone. */
-  get areVisible(): boolean {
-    const { deliveries, traffic, starts } = this.#work;
+  /** Whether the application has a kind of place that rules out a proof for the rest of the run. */
+  get isHopeless(): boolean {
+    const { deliveries, traffic, hasSink } = this.#work;
     const isFinal = (topic: string): boolean =>
       deliveries.sinks.some((sink) => sink.topic === topic) && !traffic.fetches.has(topic);
     return (
-      this.#watchedSinceMs < Infinity &&
-      deliveries.source?.hasDriver === false &&
-      deliveries.sinkError === null &&
-      // The files and servers of a process are not watched while it starts.
-      starts.open.size === 0 &&
+      !hasSink ||
+      deliveries.source?.hasDriver !== false ||
       // A retry topic or a changelog may hide the id, and an open transaction may hide the output.
-      [...traffic.writtenTopics].every(isFinal) &&
-      traffic.intervalOf(["EndTxn"]) === null &&
-      !deliveries.irregular.hasLaterStage &&
-      deliveries.irregular.unpassed === undefined
+      ![...traffic.writtenTopics].every(isFinal) ||
+      traffic.intervalOf(["EndTxn"]) !== null ||
+      deliveries.irregular.hasLaterStage
     );
   }
 
-  /** Whether a pending input is gone, provided that the places `areVisible`. */
-  isGone(input: number, nowMs: number): boolean {
+  /** Whether there are pending inputs, and all are gone. */
+  areGone(inputs: readonly number[], nowMs: number): boolean {
+    const { deliveries, starts } = this.#work;
+    return (
+      inputs.length > 0 &&
+      inputs.every((input) => this.#isGone(input, nowMs)) &&
+      !this.isHopeless &&
+      deliveries.sinkError === null &&
+      deliveries.irregular.unpassed === undefined &&
+      // The servers of a process are not watched while it starts.
+      starts.open.size === 0
+    );
+  }
+
+  #isGone(input: number, nowMs: number): boolean {
     const { deliveries, baselineLatencyMs } = this.#work;
     const sentMs = this.#sentMs[input] ?? -Infinity;
     return (

@@ -1,10 +1,9 @@
 import type { RunEvent } from "../../../timeline/run-events.ts";
-import { endsMembership } from "./memberships.ts";
 
 /** The number of restarts without progress that prove a block. */
 const RESTART_COUNT = 3;
 
-/** The time from one stop of a consumer to its next. */
+/** The time from one exit of a process to its next. */
 interface Attempt {
   readonly process: string;
   readonly beginMs: number;
@@ -12,10 +11,7 @@ interface Attempt {
   hasFetched: boolean;
 }
 
-/**
- * Recognizes a consumer that starts, fetches and stops again and again. It stops when its process exits by itself, or when
- * it leaves its group, as a kafkajs consumer does before it restarts.
- */
+/** Recognizes a consumer that starts, fetches and exits again and again, although it gets no fault. */
 export class RestartLoop {
   #attempts: Attempt[] = [];
 
@@ -30,21 +26,15 @@ export class RestartLoop {
     if (event.kind === "wait-begin" || ("fault" in fact && fact.fault !== null)) {
       this.#attempts = [];
     } else if (event.kind === "process-exit" && event.ownCode !== undefined) {
-      this.#noteStop(event.process, event.timeMs);
-    } else if (event.kind === "request" && event.request.errors === null) {
-      const { api, timestampMs } = event.request;
-      if (endsMembership(event.request)) this.#noteStop(event.process, timestampMs);
+      const { process, timeMs } = event;
+      const last = this.#attemptAt(process, Infinity);
+      if (last !== undefined) last.endMs = timeMs;
+      this.#attempts.push({ process, beginMs: timeMs, endMs: Infinity, hasFetched: false });
+    } else if (event.kind === "request" && event.request.api === "Fetch") {
       // The run may read a request from a broker's log only after the exit that followed it.
-      const attempt = api === "Fetch" ? this.#attemptAt(event.process, timestampMs) : undefined;
+      const attempt = this.#attemptAt(event.process, event.request.timestampMs);
       if (attempt !== undefined) attempt.hasFetched = true;
     }
-  }
-
-  #noteStop(process: string, timeMs: number): void {
-    const last = this.#attemptAt(process, Infinity);
-    if (last !== undefined && timeMs < last.beginMs) return;
-    if (last !== undefined) last.endMs = timeMs;
-    this.#attempts.push({ process, beginMs: timeMs, endMs: Infinity, hasFetched: false });
   }
 
   #attemptAt(process: string, timeMs: number): Attempt | undefined {

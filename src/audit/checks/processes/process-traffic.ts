@@ -2,7 +2,7 @@ import type { TrafficView, Writer } from "../../../faults/selection.ts";
 import type { FetchSummary, Interval } from "../../../faults/model/traffic-summary.ts";
 import type { TopicFilter } from "../../../faults/model/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
-import type { GroupLagEvent, RunEvent } from "../../../timeline/run-events.ts";
+import type { GroupLagEvent, RunEvent, TopicConfigEvent } from "../../../timeline/run-events.ts";
 import { Calls } from "./calls.ts";
 import { Occurrences } from "../common/occurrences.ts";
 import { Programs } from "./programs.ts";
@@ -51,8 +51,8 @@ export class ObservedTraffic implements TrafficView {
   readonly firstFetchesMs = new Map<string, number>();
   /** A summary of the Fetch requests for each topic. */
   readonly fetches = new Map<string, FetchSummary>();
-  /** The configs of the written topics, as far as they have been read. */
-  readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
+  /** The configs of the written and fetched topics, as far as they have been read. */
+  readonly topicConfigs = new Map<string, TopicConfigEvent["config"]>();
   /** Whether a service has exited by itself with an error. */
   hasCrashed = false;
   /** The longest session or transaction timeout that a client has announced. */

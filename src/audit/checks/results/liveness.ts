@@ -18,8 +18,8 @@ export type WaitStatus =
 export interface Block {
   readonly input: number;
   readonly variant: IrregularVariant;
-  /** The symptom: a crash loop, a consumer that keeps restarting or has left its group, or only the lack of progress. */
-  readonly sign: "exits" | "restarts" | "left-group" | "no-progress";
+  /** The symptom: a crash loop, a consumer that has left its group, or only the lack of progress. */
+  readonly sign: "exits" | "left-group" | "no-progress";
   /** When the run stopped waiting. */
   readonly endMs: number;
   /** Whether the run has unblocked the application by committing an offset past the input for its consumer groups. */
@@ -84,7 +84,7 @@ export type LivenessDoubt =
       /** Whether the run has a feed and a sink. */
       readonly isFed: boolean;
     }
-  /** Inputs that seemed to be gone have arrived, but only around a stop of the application, or after the recovery timeout. */
+  /** Inputs that seemed to be gone have arrived after all. */
   | { readonly code: "late-arrival"; readonly count: number; readonly timeoutMs: number }
   | { readonly code: "sink-unreadable"; readonly error: string }
   | { readonly code: "command-cut-off"; readonly timeoutMs: number }

@@ -17,7 +17,6 @@ const NOT_SAMPLED =
 
 const BLOCK_SIGNS: Readonly<Record<Block["sign"], string>> = {
   exits: "The process exited again after each restart.",
-  restarts: "The consumer left its group again after each restart.",
   "left-group": "The consumer left its group, and the process stayed alive without it.",
   "no-progress": "The application made no progress for the recovery timeout.",
 };

@@ -44,7 +44,7 @@ export const LIVENESS_WORDS: WordsByCode<
             "Make sure that the client looks up the new leader or coordinator, and has more to send there. If it takes longer, raise --recovery-timeout.",
         },
   "late-arrival": ({ count, timeoutMs }) => ({
-    reason: `The run stopped waiting for ${records(count)} that no place seemed to hold. The output came later, but may have needed a restart.`,
+    reason: `The run stopped waiting for ${records(count)} that no place seemed to hold. The output came later, so it is not lost. But it may have needed a later step or a restart.`,
     remedy: `Pass --recovery-timeout ${Math.ceil(timeoutMs / 1000)}s or more, so that each wait takes its whole time.`,
   }),
   "command-cut-off": ({ timeoutMs }) => ({

@@ -19,6 +19,8 @@ const WATCHED_FILE_SYSTEMS: ReadonlySet<number> = new Set([
 ]);
 /** The max number of entries to search in tmpfs, which takes about 100 ms. */
 const MAX_ENTRY_COUNT = 20_000;
+/** A process may close a descriptor, and open another with the same number. */
+const MAX_USE_COUNT = 20;
 const WRITE_PERMISSION = 0o200;
 const DATAGRAM = "0002";
 
@@ -38,17 +40,31 @@ export function countersOf(pid: number): StorageCounters | null {
   return { writtenBytes: Number(written ?? Infinity), childFaults };
 }
 
-/** Returns the inodes of a process's sockets, and whether it has a file open for writing. Both leave out its standard streams. */
-export function descriptorsOf(pid: number): { sockets: string[]; isWriting: boolean } {
-  const result = { sockets: [] as string[], isWriting: false };
-  for (const descriptor of orElse(() => readdirSync(`/proc/${pid}/fd`), [])) {
-    const path = `/proc/${pid}/fd/${descriptor}`;
-    const target = Number(descriptor) > 2 ? orElse(() => readlinkSync(path), "") : "";
-    if (target.startsWith("socket:")) result.sockets.push(target.slice("socket:[".length, -1));
-    else if (target.startsWith("/") && target !== "/dev/null")
-      result.isWriting ||= (orElse(() => lstatSync(path).mode, 0) & WRITE_PERMISSION) !== 0;
+/** The inodes of a process's sockets, and whether it has a file open for writing. Both leave out its standard streams. */
+export interface Descriptors {
+  readonly sockets: readonly string[];
+  readonly isWriting: boolean;
+}
+
+/** Reads the descriptors of processes. It reuses a recent result while their numbers stay the same, because a process may have hundreds. */
+export class DescriptorTables {
+  readonly #last = new Map<number, { numbers: string; useCount: number; result: Descriptors }>();
+
+  of(pid: number): Descriptors {
+    const names = orElse(() => readdirSync(`/proc/${pid}/fd`), []);
+    const [numbers, last] = [names.join(), this.#last.get(pid)];
+    if (last?.numbers === numbers && (last.useCount += 1) < MAX_USE_COUNT) return last.result;
+    const result = { sockets: [] as string[], isWriting: false };
+    for (const name of names.filter((each) => Number(each) > 2)) {
+      const path = `/proc/${pid}/fd/${name}`;
+      const target = orElse(() => readlinkSync(path), "");
+      if (target.startsWith("socket:")) result.sockets.push(target.slice("socket:[".length, -1));
+      else if (target.startsWith("/") && target !== "/dev/null")
+        result.isWriting ||= (orElse(() => lstatSync(path).mode, 0) & WRITE_PERMISSION) !== 0;
+    }
+    this.#last.set(pid, { numbers, useCount: 0, result });
+    return result;
   }
-  return result;
 }
 
 export function worksInWatchedFileSystem(pid: number): boolean {

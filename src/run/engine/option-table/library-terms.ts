@@ -55,7 +55,8 @@ function withArgument({ name, type }: { name: string } & OptionDefinition, text:
   // A plain word continues the sentence, unless it is one of the option's values.
   const isValue = /[^a-z]/.test(text) || (type.choices ?? type.names)?.includes(text) === true;
   try {
-    if (isValue) return `\`${name}: ${JSON.stringify(type.parse?.(argument) ?? argument)}\``;
+    if (isValue && type.isPath !== true)
+      return `\`${name}: ${JSON.stringify(type.parse?.(argument) ?? argument)}\``;
   } catch {
     // The message is about an invalid value.
   }

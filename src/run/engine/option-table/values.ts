@@ -24,6 +24,8 @@ export interface ValueType<T> {
    * repeated. Default: the text as it is.
    */
   parse?(text: string, earlier?: T): T;
+  /** Whether `parse` reads a file. */
+  readonly isPath?: true;
   /** Returns a value as it is written in a flag. Default: `String`. */
   format?(value: T): string;
   /** The only arguments that its flag accepts. */
@@ -253,7 +255,7 @@ export const topics: ValueType<Readonly<Record<string, TopicOptions>>> = {
 /** An object, which a flag takes as the path of a JSON file, because `ps` would show its passwords. */
 export function secretObjectOf<T extends object>(schema: SchemaBuilder<T>): ValueType<T> {
   // The cluster validates the result with `schema`.
-  return { schema, parse: (path) => readJsonObject(path) as T };
+  return { schema, parse: (path) => readJsonObject(path) as T, isPath: true };
 }
 
 export const command = {

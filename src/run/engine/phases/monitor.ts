@@ -185,15 +185,16 @@ export class Monitor implements LiveState {
   }
 
   async #readTopicConfigs(): Promise<void> {
-    const { writtenTopics, topicConfigs } = this.traffic;
-    for (const topic of writtenTopics) {
+    const { writtenTopics, fetches, topicConfigs } = this.traffic;
+    for (const topic of writtenTopics.union(fetches)) {
       if (topicConfigs.has(topic)) continue;
       // During a fault no broker may respond. The next poll tries again.
       const described = await this.#dependencies.client
         .withAnyBroker((send) => describeTopic(send, topic, null))
         .catch(() => null);
-      if (described !== null)
-        this.append({ kind: "topic-config", topic, config: described.config });
+      if (described === null) continue;
+      const { config, isCompacted } = described;
+      this.append({ kind: "topic-config", topic, config: { ...config, isCompacted } });
     }
   }
 

@@ -1,12 +1,13 @@
-import { execFile } from "node:child_process";
+import { spawn } from "node:child_process";
 import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
 import { Starts } from "../../../audit/checks/processes/starts.ts";
 import { SystemClock } from "../../../base/clock.ts";
+import { ignore } from "../../../base/ignore.ts";
 import type { PlacesEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { EventReader, EventSink } from "../../../timeline/writer.ts";
 import {
   countersOf,
-  descriptorsOf,
+  DescriptorTables,
   hasTmpfsChanged,
   type StorageCounters,
   unixSockets,
@@ -29,7 +30,7 @@ type Place = PlacesEvent["hidden"];
 export interface PlaceWatcherDependencies {
   readonly timeline: EventSink;
   readonly application: Pick<Application, "pids">;
-  readonly liveness: Pick<Liveness, "wait" | "deliveries">;
+  readonly liveness: Pick<Liveness, "wait" | "deliveries" | "places">;
   /** Returns the ports of the brokers, the relays and the control API. */
   readonly ownPorts: () => readonly number[];
   /** The directories to which the run and its cluster write. */
@@ -49,6 +50,7 @@ export class PlaceWatcher implements EventReader {
   readonly #startMs = clock.wallMs();
   readonly #oldUnixConnections = unixSockets().accepted;
   readonly #counters = new Map<number, StorageCounters>();
+  readonly #descriptors = new DescriptorTables();
   readonly #sockets: SocketCache = new Map();
   readonly #ownPorts = new Set<number>();
   /** The inodes of the sockets at the last lookup, and of those that it has not found. */
@@ -76,7 +78,7 @@ export class PlaceWatcher implements EventReader {
 
   #sampleLater(): void {
     clock.after(SAMPLE_MS, () => {
-      if (this.#isOver) return;
+      if (this.#isOver || this.#dependencies.liveness.places.isHopeless) return;
       const hidden = this.#findInProcesses() ?? this.#findInTmpfs();
       if (hidden !== null) this.#record(hidden);
       else if (this.#needsSync && !this.#isSyncing && this.#starts.open.size === 0) this.#sync();
@@ -89,14 +91,16 @@ export class PlaceWatcher implements EventReader {
     if (this.#isWatching) timeline.append({ kind: "places", hidden });
     [this.#isWatching, this.#needsSync] = [false, true];
     const mayBeginAgain = liveness.deliveries.isInBaseline && this.#beginCount < MAX_BEGIN_COUNT;
-    this.#isOver = hidden !== "file" || !mayBeginAgain;
+    this.#isOver ||= hidden !== "file" || !mayBeginAgain;
   }
 
   #sync(): void {
     [this.#needsSync, this.#isSyncing] = [false, true];
-    execFile("sync", (error) => {
+    const child = spawn("sync", { stdio: "ignore" }).on("error", ignore);
+    child.unref();
+    child.on("close", (code) => {
       this.#isSyncing = false;
-      if (error !== null) this.#record("file");
+      if (code !== 0) this.#record("file");
       if (this.#isOver || this.#needsSync || this.#isWatching) return;
       this.#isWatching = true;
       this.#dependencies.timeline.append({ kind: "places", hidden: null });
@@ -105,21 +109,24 @@ export class PlaceWatcher implements EventReader {
   }
 
   #findInProcesses(): Place {
-    const working: number[] = [];
-    const used = new Set<Place>();
-    for (const [name, pids] of this.#dependencies.application.pids) {
-      const places = pids.flatMap((pid) => this.#usedSinceLastSample(pid));
-      if (this.#starts.open.has(name)) this.#needsSync ||= places.includes("file");
-      else {
-        working.push(...pids);
-        for (const place of places) used.add(place);
-      }
-    }
-    const descriptors = working.map(descriptorsOf);
+    const instances = [...this.#dependencies.application.pids];
+    const used = instances.flatMap(([name, pids]) => this.#usedByInstance(name, pids));
+    const working = instances.flatMap(([name, pids]) => (this.#starts.open.has(name) ? [] : pids));
+    const descriptors = working.map((pid) => this.#descriptors.of(pid));
     const inodes = new Set(descriptors.flatMap(({ sockets }) => sockets));
     if (this.#hasHiddenServer(working, inodes)) return "server";
-    if (used.has("program")) return "program";
-    return used.has("file") || descriptors.some(({ isWriting }) => isWriting) ? "file" : null;
+    if (used.includes("program")) return "program";
+    return used.includes("file") || descriptors.some(({ isWriting }) => isWriting) ? "file" : null;
+  }
+
+  #usedByInstance(name: string, pids: readonly number[]): Place[] {
+    const places = pids.flatMap((pid) => this.#usedSinceLastSample(pid));
+    const start = this.#starts.open.get(name);
+    if (start === undefined) return places;
+    // The run learns of a Fetch request late, so it ignores only the writes before the first request of any kind.
+    if (start.hasConnected) return places.filter((place) => place === "file");
+    this.#needsSync ||= places.includes("file");
+    return [];
   }
 
   #usedSinceLastSample(pid: number): Place[] {

@@ -26,7 +26,7 @@ export class SchemaEncoder {
       const schema = readSchema(file);
       const encoder = await (await loadSchema(schema)).encoderOf(file.message);
       problem = (reason) =>
-        `${flag} does not fit ${file.option}: ${reason}. Write ${flag} as JSON with the schema's fields; it is now ${sample}`;
+        `${flag} does not fit ${file.option}: ${reason}. Write it as JSON with the schema's fields; it is now ${sample}`;
       encoder.encode(sample);
       return new SchemaEncoder(schema, encoder);
     } catch (cause) {

@@ -108,6 +108,7 @@ describe("the whole wait stays", () => {
       "a call without a response",
       (run) => run.append(call({ inputs: [DROPPED], effect: "unknown" })),
     ],
+    ["a batch that ends in a commit", (run) => run.append(call({ operation: "COMMIT" }))],
     ["a call without a visible id", (run) => run.append(call({}))],
     ["a call in an unknown protocol", (run) => run.append(call({ protocol: "tcp", inputs: [1] }))],
     ["a write to a retry topic", (run) => run.send("Produce", { topic: "retries" })],
@@ -160,87 +161,62 @@ describe("the whole wait stays", () => {
   });
 });
 
-describe("an input that comes after all", () => {
-  const LATE = { stalls: [], doubts: [{ code: "late-arrival", count: 1 }] };
-
-  function gone(): Pipeline {
-    const run = dropping();
-    catchUp(run);
-    run.append({ kind: "step-begin", names: ["lost-ack"] });
-    return run;
-  }
-
-  test("has arrived, and no longer fails the run", () => {
-    const run = gone();
-    run.tick(30);
-    run.deliver();
-    run.append({ kind: "step-begin", names: ["leader-move"] });
-    expect(run.liveness.hasFailed).toBe(false);
-    expect(run.finish()).toMatchObject({ timedOutInputs: [], stalls: [], doubts: [] });
-  });
-
-  test("is a doubt if a restart may have flushed it", () => {
-    const run = gone();
-    run.deliver();
-    run.restart();
-    expect(run.finish()).toMatchObject(LATE);
-  });
-
-  test("is a doubt if it comes at the last stop", () => {
-    const run = gone();
-    run.append({ kind: "phase", phase: "stopping" });
-    run.deliver();
-    expect(run.liveness.result({ hasComeThrough: true, isReadable: true })).toMatchObject(LATE);
-  });
-
-  test("is a doubt if it comes after the whole timeout", () => {
-    const run = gone();
-    run.tick(90);
-    run.deliver();
-    expect(run.finish()).toMatchObject(LATE);
-  });
+test("an input that seemed to be gone, and still arrives, is neither missing nor stalled, but a doubt", () => {
+  const run = dropping();
+  catchUp(run);
+  run.append({ kind: "step-begin", names: ["lost-ack"] });
+  run.deliver();
+  expect(run.liveness.deliveries.hasArrived(DROPPED)).toBe(true);
+  expect(run.finish()).toMatchObject({ stalls: [], doubts: [{ code: "late-arrival", count: 1 }] });
 });
 
-describe("a consumer that stops at a tombstone", () => {
-  const exit = (run: Pipeline) => {
-    run.append({ kind: "process-exit", process: "application", ownCode: 1 });
-    run.append({ kind: "process-start", process: "application" });
-  };
+describe("a consumer that exits at a tombstone", () => {
+  interface Variation extends RunChanges {
+    readonly isCompacted?: boolean;
+    readonly restart?: (run: Pipeline) => void;
+  }
 
-  /** The consumer stops in each odd second, and runs `restart` in each even one. */
-  function blocked(
-    stop: (run: Pipeline) => void,
-    restart = (run: Pipeline) => run.send("Fetch"),
-    changes: RunChanges = {},
-  ) {
+  /** The consumer exits in each odd second, and runs `restart` in each even one. */
+  function blocked({
+    isCompacted = false,
+    restart = (run) => run.send("Fetch"),
+    ...changes
+  }: Variation) {
     const run = new Pipeline(changes);
+    const config = {
+      replicationFactor: 1,
+      minInsyncReplicas: 1,
+      flushMessages: 1,
+      isUncleanElectionEnabled: false,
+      isCompacted,
+    };
+    run.append({ kind: "topic-config", topic: "orders", config });
     run.work();
     run.append({ kind: "step-begin", names: ["invalid-input"] });
     run.feed("tombstone");
     run.feed();
     run.tick();
-    const status = run.wait("input", (second) => (second % 2 === 1 ? stop : restart)(run));
+    const status = run.wait("input", (second) => {
+      if (second % 2 === 0) restart(run);
+      else {
+        run.append({ kind: "process-exit", process: "application", ownCode: 1 });
+        run.append({ kind: "process-start", process: "application" });
+      }
+    });
     return { ...status, waitedMs: run.waitedMs };
   }
 
   test("is blocked after three restarts", () => {
-    expect(blocked(exit)).toMatchObject({ block: { input: 1, sign: "exits" }, waitedMs: 8_000 });
+    expect(blocked({})).toMatchObject({ block: { input: 1, sign: "exits" }, waitedMs: 8_000 });
   });
 
-  test("is blocked after three restarts within its process", () => {
-    expect(blocked((run) => run.send("LeaveGroup", { group: "billing" }))).toMatchObject({
-      block: { input: 1, sign: "restarts" },
-      waitedMs: 8_000,
-    });
-  });
-
-  test.for<[string, ((run: Pipeline) => void) | undefined, RunChanges]>([
-    ["its restarts never fetch", (run) => run.send("Metadata"), {}],
-    ["its requests get a fault", (run) => run.send("Fetch", { fault: "error" }), {}],
-    ["the block would be an error", undefined, { failsOnBlock: true }],
-    ["the user has set the timeout", undefined, { recoveryTimeoutMs: 90_000 }],
-  ])("gets the whole wait if %s", ([, restart, changes]) => {
-    const status = blocked(exit, restart, changes);
-    expect(status).toMatchObject({ state: "blocked", waitedMs: WHOLE_WAIT_MS });
+  test.for<[string, Variation]>([
+    ["its restarts never fetch", { restart: (run) => run.send("Metadata") }],
+    ["its requests get a fault", { restart: (run) => run.send("Fetch", { fault: "error" }) }],
+    ["a guarantee makes the block an error", { failsOnBlock: true }],
+    ["compaction makes the block an error", { isCompacted: true }],
+    ["the user has set the timeout", { recoveryTimeoutMs: 90_000 }],
+  ])("gets the whole wait if %s", ([, variation]) => {
+    expect(blocked(variation)).toMatchObject({ state: "blocked", waitedMs: WHOLE_WAIT_MS });
   });
 });

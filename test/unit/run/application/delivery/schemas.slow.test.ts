@@ -173,7 +173,7 @@ test.for<[DeliveryOptions, string]>([
   ],
   [{ schema: `${SCHEMAS}/order.proto#Refund` }, "it has no message Refund"],
   [{ schema, value: '{"no":{id}}' }, `--value does not fit --schema "${schema}": the field no is`],
-  [{ schema, value: "order {id}" }, "Write --value as JSON"],
+  [{ schema, value: "order {id}" }, "Write it as JSON"],
   [{ keySchema: schema }, "--key does not fit --key-schema"],
   [{ keySchema: schema, guarantee: ["ordered"] }, "needs keys that repeat"],
   [{ schema, feed: "stdin" }, 'makes binary values, but each input of "stdin" is a line of text'],

@@ -22,6 +22,7 @@ test.for([
   ["Pass --dependency db=localhost:5432, and", 'Pass `dependencies: ["db=localhost:5432"]`, and'],
   ["Use --fail-on abandoned. Or", 'Use `failOn: ["abandoned"]`. Or'],
   ["--skip leaves out lost-ack", "`skip` leaves out lost-ack"],
+  ["Check --security package.json.", "Check `security` package.json."],
   ["Run without --last-failed.", "Run without `lastFailed`."],
   ["Say --id-at 'pattern:order (.+) saved', or", 'Say `idAt: ["pattern:order (.+) saved"]`, or'],
   ["In holdfast.yaml:\n  skip: [lost-ack]", 'In the options of run():\n  `skip: ["lost-ack"]`'],

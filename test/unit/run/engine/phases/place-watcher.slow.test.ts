@@ -39,7 +39,11 @@ async function watch(atStart = "0") {
   const evaluate = (line: string) => (child.stdin.write(`${line}\n`), once(child.stdout, "data"));
   const brokerPort = await serve(0);
   const seen: PlacesEvent["hidden"][] = [];
-  const liveness = { wait: null as object | null, deliveries: { isInBaseline: false } };
+  const liveness = {
+    wait: null as object | null,
+    deliveries: { isInBaseline: false },
+    places: { isHopeless: false },
+  };
   let sampleCount = 0;
   const watcher = new PlaceWatcher({
     timeline: { append: (fact) => void seen.push((fact as PlacesEvent).hidden) },
