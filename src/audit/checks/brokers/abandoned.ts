@@ -203,7 +203,8 @@ function retriesOf(
   if (!isRetriable(last)) return "not-retriable";
   // No config is to blame if a producer has retried for minutes.
   if (last.resultMs - (sends[0] ?? last).arrivalMs >= TIMES.deliveryTimeoutMs) return undefined;
-  if (sends.length > MAX_LIMITED_ATTEMPTS) return "timed-out";
+  const hasDeadline = !WITHOUT_DEADLINE.has(evidence.clients.libraryOf(last.clientId));
+  if (hasDeadline && sends.length > MAX_LIMITED_ATTEMPTS) return "timed-out";
   const isSooner = sends.length < maxAttempts;
   if (isSooner && mayHaveTimedOut(evidence, sends, faultBehindFailure(evidence, last)))
     return "timed-out";

@@ -291,7 +291,9 @@ export const CLIENT_CHANGES = {
       configs: CELERY_IN_TURN,
       text: "Retry the call inside the task until it succeeds. A task that fails is acknowledged, and on Kafka later tasks commit past a retry that waits for its countdown.",
     },
-    kafkajs: { text: `${AWAIT_WRITES} Exit on a CRASH event whose restart is false.` },
+    kafkajs: {
+      text: `${AWAIT_WRITES} If eachBatch returns early, as at a shutdown, set eachBatchAutoResolve to false. Exit on a CRASH event whose restart is false.`,
+    },
   },
   /** For a consumer that has gone past a record whose schema it could not fetch. */
   "retry-schema-lookup": {

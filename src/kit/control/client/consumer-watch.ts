@@ -118,7 +118,7 @@ function describe(
 ): string {
   if (views.length === 0 && commits) return `The offsets of group ${group} cannot be read.`;
   const members = views.some(({ hasMembers }) => hasMembers)
-    ? "still has a member"
-    : "has no member";
-  return `Group ${group} ${commits ? "" : "has never committed, and "}has a lag of ${lags.join(", ")}. It ${members} on the topic.`;
+    ? "still has a member on the topic."
+    : "has no member on the topic: its consumer has ended, or is stuck outside its poll loop, as in an endless retry of a commit. After an error, a consumer must poll again, or be restarted.";
+  return `Group ${group} ${commits ? "" : "has never committed, and "}has a lag of ${lags.join(", ")}. It ${members}`;
 }

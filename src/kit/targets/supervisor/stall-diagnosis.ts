@@ -68,6 +68,7 @@ function describeTopic(
       describeRequests(
         requests.filter((each) => each.node === leader && isAtLeader(each)),
         subject,
+        subject.api === "Fetch" ? Math.max(...faults.map(({ endMs }) => endMs ?? 0)) : -Infinity,
       ),
   );
   const sentences = [
@@ -82,14 +83,18 @@ function describeTopic(
 function describeRequests(
   requests: readonly LoggedRequest[],
   { api, sinceMs, period }: Subject,
+  faultEndMs: number,
 ): string {
   const recent = requests.filter(({ timestampMs }) => timestampMs >= sinceMs);
   if (recent.length > 0) {
     const count = `${recent.length} ${api} ${recent.length === 1 ? "request" : "requests"}`;
     return `has had ${count} ${period}. ${describeResponse(recent)}`;
   }
-  const earlier =
-    requests.at(-1)?.errors === null ? " It has not responded to an earlier one." : "";
+  const last = requests.at(-1);
+  // A Fetch request is nearly always pending, so a crash of its node leaves one without a response.
+  const isUnanswered =
+    last?.errors === null && (last.fault !== null || last.timestampMs > faultEndMs);
+  const earlier = isUnanswered ? " It has not responded to an earlier one." : "";
   return `has had no ${api} request ${period}.${earlier}`;
 }
 

@@ -84,6 +84,8 @@ test.for([
     produce(1, 50, null),
     "no Fetch request in the last 2 s. It has not responded to an earlier one.",
   ],
+  // Its node has crashed since.
+  [produce(1, 5, null), "no Fetch request in the last 2 s."],
   [produce(1, 50), "no Fetch request in the last 2 s."],
 ] as const)("describes the Fetch requests of a stalled consumer: %$", ([request, words]) => {
   const partitions = [
@@ -91,7 +93,7 @@ test.for([
   ];
   const evidence = {
     snapshot: { partitions, topicProblems: () => [] },
-    faults: [],
+    faults: [{ description: "Node 1 was killed", endMs: 10 }],
     requests: [request],
   };
   expect(diagnoseFetches("orders", { sinceMs: WAIT_START_MS, durationMs: 2000 }, evidence)).toEqual(
