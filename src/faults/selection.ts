@@ -105,6 +105,8 @@ export interface Selected {
   readonly topicFilter?: TopicFilter;
   /** Whether a fault on calls gets only one step for each dependency, and none for each SQL keyword or HTTP method. */
   readonly isOncePerDependency?: boolean;
+  /** Whether it is planned only once a commit has been ahead of its output. */
+  readonly awaitsEarlyCommit?: boolean;
 }
 
 /** Whether `--faults default` includes a scenario. */
@@ -113,7 +115,13 @@ export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situa
 }
 
 function isQuickIn(scenario: AnyScenario, situation: Situation): boolean {
-  return scenario.isQuick === true && isDefaultIn(scenario, situation);
+  return (scenario.isQuick ?? needsEarlyCommit(scenario)) && isDefaultIn(scenario, situation);
+}
+
+function needsEarlyCommit(scenario: AnyScenario | undefined): boolean {
+  return (
+    scenario !== undefined && !("state" in scenario) && scenario.isQuickAfterEarlyCommit === true
+  );
 }
 
 /** Whether the names in `--faults` have the set `quick`, and no larger set. */
@@ -188,7 +196,14 @@ export function selectScenarios(
   );
   const distinct = Array.from(new Set(selected), (name) => {
     const isNamed = names.includes(name);
-    return { name, isNamed, isOncePerDependency: !isNamed && isQuickRun(names) };
+    const isQuick = !isNamed && isQuickRun(names);
+    const awaitsEarlyCommit = isQuick && needsEarlyCommit(scenarios.get(name));
+    return {
+      name,
+      isNamed,
+      isOncePerDependency: isQuick,
+      ...(awaitsEarlyCommit && { awaitsEarlyCommit }),
+    };
   });
   return [...distinct, ...forTopics].filter(({ name }) => !leftOut.includes(name));
 }

@@ -32,6 +32,8 @@ export interface Scenario {
   readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
   /** Whether `--faults quick` includes it wherever `isDefault` holds. Such a scenario exposes many mistakes for its duration. */
   readonly isQuick?: true | undefined;
+  /** Adds it to `--faults quick` wherever `isDefault` holds, once a commit has been ahead of its output. No other step tests that risk. */
+  readonly isQuickAfterEarlyCommit?: true | undefined;
   /** Adds it to `--faults default` for the application's writes to the topics whose config passes this test. */
   readonly isDefaultForTopic?: TopicFilter | undefined;
   /** Whether it supplies other input than usual. The scope of a pass names that. */

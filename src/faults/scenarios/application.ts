@@ -46,6 +46,7 @@ export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
   needs: ["application"],
   stage: "restarting",
   isDefault: hasUnheldOutput,
+  isQuickAfterEarlyCommit: true,
   isExplored: hasUnheldOutput,
   appliesTo: isPipeline,
   async play(run) {

@@ -123,11 +123,11 @@ async function conclude(
 }
 
 /** Returns the strategy that plays the faults which the options name. */
-function strategyOf(config: RunConfig, { traffic }: RunViews): Strategy {
+function strategyOf(config: RunConfig, views: RunViews): Strategy {
   const { schedule, startTimeoutMs } = config;
   return schedule.kind === "plan"
     ? new FixedPlan(schedule.plan.steps, startTimeoutMs)
-    : new Rounds(traffic, schedule, config);
+    : new Rounds(views, schedule, config);
 }
 
 /** Returns why a run cannot be played on its target, or null if it can. Sets of scenarios adapt to the target. */

@@ -15,7 +15,7 @@ import type { CodedWarning } from "../results/warning.ts";
 import { KnownEntries } from "../verdict/known.ts";
 import type { EarlyCommitCount, RunRisks } from "../verdict/risks.ts";
 import { findCommittedUnchecked } from "../evidence/absences.ts";
-import { EarlyCommits } from "./early-commits.ts";
+import type { EarlyCommits } from "./early-commits.ts";
 import { type LikelyFinding, LikelyFindings } from "./likely-findings.ts";
 import type { AuditRequest } from "../results/types.ts";
 
@@ -63,9 +63,8 @@ export function readRun(
   const dependencies = new DependencyUse();
   const rate = new ProcessingRate(evidence, views);
   const steps = new Steps(views.liveness);
-  const commits = new EarlyCommits(views.deliveries, views.traffic);
   const likely = new LikelyFindings(views, options);
-  const readers = [views, coverage, known, dependencies, rate, steps, commits, likely];
+  const readers = [views, coverage, known, dependencies, rate, steps, likely];
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
@@ -109,7 +108,7 @@ export function readRun(
     risks: {
       traffic: views.traffic,
       hasInput: deliveries.source !== null,
-      earlyCommits: arrivals === null ? [] : countEarlyCommits(evidence, arrivals, commits),
+      earlyCommits: arrivals === null ? [] : countEarlyCommits(evidence, arrivals, views.commits),
       servers: dependencies.risks,
     },
   };

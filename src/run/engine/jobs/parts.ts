@@ -41,7 +41,7 @@ export async function playParts(
   const scheduler = new Scheduler(dependencies, config, signal);
   const play = async (job: number, scenarios: readonly string[]): Promise<void> => {
     const views = new RunViews();
-    const strategy = new Rounds(views.traffic, schedule, config, scenarios);
+    const strategy = new Rounds(views, schedule, config, scenarios);
     const path = directory && join(directory, partPathOf(job));
     const reporter = { onEnd: (report: RunReport) => void reports.set(job, report) };
     await scheduler.play(job, { views, strategy, path, scenarios, reporter });

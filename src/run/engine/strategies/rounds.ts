@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
 import { TIMES } from "../../../audit/checks/common/times.ts";
-import type { ObservedTraffic } from "../../../audit/checks/processes/process-traffic.ts";
+import type { RunViews } from "../../../audit/checks/trial/views.ts";
 import { type PlanStep, type ScenarioStep, withoutSteps } from "../../../faults/model/plan.ts";
 import {
   aimsOf,
@@ -58,7 +58,8 @@ export class Rounds implements Strategy {
   readonly #names: readonly string[];
   #selected: Selected[];
   readonly #random: SeededRandom;
-  readonly #traffic: ObservedTraffic;
+  readonly #traffic: RunViews["traffic"];
+  readonly #commits: RunViews["commits"];
   /** The scenarios of a set that cannot be undone, until the rounds end. */
   readonly #last: Selected[];
   #order: readonly Selected[];
@@ -77,7 +78,7 @@ export class Rounds implements Strategy {
 
   /** `names` may be those of sets. A part of a run plays only the scenarios in its `share`. */
   constructor(
-    traffic: ObservedTraffic,
+    { traffic, commits }: Pick<RunViews, "traffic" | "commits">,
     { names, seed }: { readonly names: readonly string[]; readonly seed: number },
     config: RunConfig,
     share?: readonly string[],
@@ -85,11 +86,12 @@ export class Rounds implements Strategy {
     const others = [...config.scenarios.keys()].filter((name) => share?.includes(name) === false);
     const selected = scenariosOf(names, { ...config, skip: [...config.skip, ...others] });
     this.named = selected.flatMap(({ name, isNamed }) => (isNamed ? { scenario: name } : []));
-    // Most applications never call the schema registry, and their reports must not mention it.
-    this.fromSets = selected.flatMap(({ name, isNamed }) =>
-      isNamed || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
+    // Most applications never call the schema registry or commit early, and their reports must not mention those steps.
+    this.fromSets = selected.flatMap(({ name, isNamed, awaitsEarlyCommit = false }) =>
+      isNamed || awaitsEarlyCommit || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
     );
     this.#traffic = traffic;
+    this.#commits = commits;
     this.#config = config;
     this.#names = names;
     this.#last = selected.filter(
@@ -305,6 +307,7 @@ export class Rounds implements Strategy {
     const { name, isNamed } = selected;
     const scenario = this.#scenarioOf(selected.name);
     if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
+    if (selected.awaitsEarlyCommit === true && !this.#commits.hasCommittedEarly) return [];
     return aimsOf(selected, scenario, this.#traffic, this.#config.situation).map(
       ({ label, ...aim }) => ({ id: name + label, steps: [{ scenario: name, ...aim }] }),
     );

@@ -5,7 +5,6 @@ import { requestLogPathOf } from "../../../intercept/supervised/request-log.ts";
 import { describeDependency } from "../../application/dependencies/spec.ts";
 import { serverVariablesOf } from "../../application/processes/spec.ts";
 import type { SetupRun } from "../../application/processes/setup.ts";
-import { EarlyCommits } from "../../../audit/checks/trial/early-commits.ts";
 import { failingKindsOf } from "../../../audit/checks/verdict/doubts.ts";
 import { SHOWS_STORAGE } from "../../application/execution/process-storage.ts";
 import type { RunBeginEvent } from "../../../timeline/run-events.ts";
@@ -72,7 +71,7 @@ export function partsOf(
         ...withDraining(application.control, tracker),
         dependencies: dependencies.control,
         schemaRegistry,
-        output: earlyCommitsOf(cluster, outputs),
+        output: config.situation.sink === null ? undefined : views.commits,
         survivesKill: config.situation.survivesKill,
         soleBootstrapNode: soleBootstrapNodeOf(config, owned.cluster.nodes),
         warn: notify,
@@ -110,14 +109,6 @@ async function setUp(
   saved.endSetup();
   await tracker.afterSetup();
   return true;
-}
-
-function earlyCommitsOf(
-  { config }: TrialCluster,
-  { timeline, views }: TrialOutputs,
-): EarlyCommits | undefined {
-  if (config.situation.sink === null) return undefined;
-  return timeline.follow(new EarlyCommits(views.deliveries, views.traffic));
 }
 
 function monitorOf(cluster: TrialCluster, parts: TrialOutputs & ApplicationParts): Monitor {

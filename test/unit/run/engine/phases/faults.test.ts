@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
+import { RunViews } from "../../../../../src/audit/checks/trial/views.ts";
 import { ObservedTraffic } from "../../../../../src/audit/checks/processes/process-traffic.ts";
 import { configOf } from "../../../../../src/run/engine/config/config.ts";
 import {
@@ -20,13 +21,10 @@ async function phaseAfter(
   application: object | null = null,
 ) {
   const config = configOf({ command: ["app"], service: true });
-  const strategy = Object.assign(
-    new Rounds(new ObservedTraffic(), { names: [], seed: 1 }, config),
-    {
-      planned: () => planned,
-      next: () => points.splice(0, 1),
-    },
-  );
+  const strategy = Object.assign(new Rounds(new RunViews(), { names: [], seed: 1 }, config), {
+    planned: () => planned,
+    next: () => points.splice(0, 1),
+  });
   const dependencies = {
     strategy,
     target: { open: () => targets.shift()!.open({ scenario: "lost-ack", apis: ["Produce"] }) },

@@ -10,8 +10,9 @@ import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 
 function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1) {
   const traffic = new ObservedTraffic();
+  const commits = { hasCommittedEarly: false };
   const rounds = new Rounds(
-    traffic,
+    { traffic, commits: commits as never },
     { names: faults.split(","), seed },
     configOf({ command: ["app"], ...options }),
   );
@@ -57,7 +58,7 @@ function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1)
       while (!condition(timeMs)) timeMs += 1_000;
       return Promise.resolve();
     }, timeMs + leftMs);
-  return { rounds, endRound, append, send, next, finishRound };
+  return { commits, rounds, endRound, append, send, next, finishRound };
 }
 
 describe("a round", () => {
@@ -299,6 +300,18 @@ test.for([
     expect(finishRound()).toEqual(expect.arrayContaining([kill, "failover-outage"]));
   },
 );
+
+test("the quick set kills at an early commit once it has seen one, if it cannot hold the output", () => {
+  const step = "application-crash-after-early-commit";
+  const options = { feed: "topic:orders", expect: ["file:invoices.log"] };
+  const { send, finishRound, commits, rounds } = setUp("quick", options);
+  for (const api of ["Fetch", "OffsetCommit"]) send(api, { count: 3 });
+  expect(finishRound()).not.toContain(step);
+  expect(rounds.leftOutByQuick()).toContain(step);
+  commits.hasCommittedEarly = true;
+  expect(finishRound()).toEqual([step]);
+  expect(rounds.leftOutByQuick()).not.toContain(step);
+});
 
 test.for(["default", "quick,default", "all,quick", "lost-ack"])("%s is no quick run", (faults) => {
   expect(setUp(faults).rounds.leftOutByQuick()).toBeNull();
