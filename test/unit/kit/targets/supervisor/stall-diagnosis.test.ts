@@ -10,7 +10,13 @@ const WAIT_START_MS = 100;
 
 function produce(node: number, timestampMs: number, errors: string[] | null = [], partition = 0) {
   const topics = [{ topic: "orders", partitions: [partition] }];
-  return { node, timestampMs, errors, topics } as Partial<LoggedRequest> as LoggedRequest;
+  return {
+    node,
+    timestampMs,
+    errors,
+    topics,
+    fault: null,
+  } as Partial<LoggedRequest> as LoggedRequest;
 }
 
 /** Diagnoses a topic whose partitions have these leaders. */
