@@ -51,13 +51,15 @@ export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
   appliesTo: isPipeline,
   async play(run) {
     await run.allowTraffic();
+    // This goes first, because an instance that is not frozen may deliver the output just before its kill.
+    if (await crashAtFrozenEarlyCommit(run)) return;
     // The commits have been watched during the earlier scenarios too.
     const { hasCommittedEarly = false, watchedMs = WATCH_MS } = run.output ?? {};
     // The watch waits for a slow job. If an input's calls can be held, application-crash makes one.
     const restMs = run.output?.hasCallsWithInput === true ? 0 : WATCH_MS - watchedMs;
     const commit = await waitForEarlyCommit(run, hasCommittedEarly ? WATCH_MS : restMs);
-    if (commit !== null) await run.crashApplicationAt(commit.clientPort);
-    else if (!(await crashAtBriefEarlyCommit(run))) run.skip("No commit was ahead of its output.");
+    if (commit === null) run.skip("No commit was ahead of its output.");
+    else await run.crashApplicationAt(commit.clientPort);
   },
 };
 
@@ -69,7 +71,7 @@ function hasUnheldOutput(situation: Situation): boolean {
  * Freezes the sender of a commit, and kills it if that commit turns out to be early. Resolves with whether it has
  * killed an instance. Without the freeze, a short job would deliver its output before the sinks are read again.
  */
-async function crashAtBriefEarlyCommit(run: ScenarioRun): Promise<boolean> {
+async function crashAtFrozenEarlyCommit(run: ScenarioRun): Promise<boolean> {
   for (let count = 0; run.output !== null && count < FROZEN_COMMITS.count; count += 1) {
     const commit = await run.next(["OffsetCommit"], COMMIT_WAIT_MS);
     if (commit === null) break;

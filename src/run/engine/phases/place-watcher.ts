@@ -42,7 +42,7 @@ export interface PlaceWatcherDependencies {
  * run's knowledge. It ignores what a process does while it starts, because that has no input yet. It needs Linux.
  *
  * Linux counts no write to a page that is already dirty, and none to tmpfs. So the watch begins with `sync`, and tmpfs is
- * searched before a wait ends early.
+ * searched before a wait ends early. On ext4 without a journal, the first read of a file in a day counts as a write.
  */
 export class PlaceWatcher implements EventReader {
   readonly #dependencies: PlaceWatcherDependencies;

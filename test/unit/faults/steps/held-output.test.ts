@@ -291,6 +291,21 @@ test.for([1, 3, 4])(
   },
 );
 
+test("application-crash-after-early-commit checks the sink while the instance is frozen, so that no flush precedes the kill", async () => {
+  const target = new FakeTarget(["OffsetCommit", "OffsetCommit"]);
+  const checks: boolean[] = [];
+  const output = {
+    ...VIEW,
+    hasCommittedEarly: true,
+    get earlyCommit() {
+      checks.push(target.calls.includes("SIGSTOP"));
+      return EARLY.earlyCommit;
+    },
+  };
+  const { calls } = await play("application-crash-after-early-commit", target, {}, { output });
+  expect([checks, calls.includes(KILL)]).toEqual([[true], true]);
+});
+
 test("application-crash-after-early-commit ends a freeze once the commit is known to be behind", async () => {
   const target = new FakeTarget(["OffsetCommit", "OffsetCommit", "OffsetCommit", "OffsetCommit"]);
   const view = { watchedMs: 60_000, clearedMs: Infinity };
