@@ -1,4 +1,5 @@
 // What Linux shows of the places in which a process can store data: its files, its sockets and the programs that it runs.
+import { spawn } from "node:child_process";
 import {
   existsSync,
   fstatSync,
@@ -9,6 +10,7 @@ import {
   statfsSync,
 } from "node:fs";
 import { join } from "node:path";
+import { ignore } from "../../../base/ignore.ts";
 import { orElse, statOf, textOf } from "./process-table.ts";
 
 /** Emulations of Linux, such as gVisor, lack this file, and count no written bytes. */
@@ -65,6 +67,12 @@ export class DescriptorTables {
     this.#last.set(pid, { numbers, useCount: 0, result });
     return result;
   }
+}
+
+/** Makes all pages of the machine's files clean. A slow disk does not keep this process alive. */
+export function syncFileSystems(onEnd: (hasSynced: boolean) => void): void {
+  const child = spawn("sync", { stdio: "ignore" }).on("error", ignore);
+  child.on("close", (code) => onEnd(code === 0)).unref();
 }
 
 export function worksInWatchedFileSystem(pid: number): boolean {

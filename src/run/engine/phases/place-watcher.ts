@@ -1,8 +1,6 @@
-import { spawn } from "node:child_process";
 import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
 import { Starts } from "../../../audit/checks/processes/starts.ts";
 import { SystemClock } from "../../../base/clock.ts";
-import { ignore } from "../../../base/ignore.ts";
 import type { PlacesEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { EventReader, EventSink } from "../../../timeline/writer.ts";
 import {
@@ -10,6 +8,7 @@ import {
   DescriptorTables,
   hasTmpfsChanged,
   type StorageCounters,
+  syncFileSystems,
   unixSockets,
   worksInWatchedFileSystem,
 } from "../../application/execution/process-storage.ts";
@@ -96,11 +95,9 @@ export class PlaceWatcher implements EventReader {
 
   #sync(): void {
     [this.#needsSync, this.#isSyncing] = [false, true];
-    const child = spawn("sync", { stdio: "ignore" }).on("error", ignore);
-    child.unref();
-    child.on("close", (code) => {
+    syncFileSystems((hasSynced) => {
       this.#isSyncing = false;
-      if (code !== 0) this.#record("file");
+      if (!hasSynced) this.#record("file");
       if (this.#isOver || this.#needsSync || this.#isWatching) return;
       this.#isWatching = true;
       this.#dependencies.timeline.append({ kind: "places", hidden: null });
