@@ -393,7 +393,7 @@ export interface OtherServerEvent {
  */
 export interface PlacesEvent {
   readonly kind: "places";
-  /** What the application has just used that the run cannot see into. Null if the run notices any such use from now on. */
+  /** The kind of storage that the application has just used, and whose contents the run cannot read. Null when the run begins to watch. */
   readonly hidden: "file" | "server" | "program" | null;
 }
 

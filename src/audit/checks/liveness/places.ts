@@ -1,7 +1,10 @@
 import type { DependencyCallEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { Work } from "./work.ts";
 
-/** The calls that cannot store an input. Any other may, in an encoding that hides its id. `COMMIT` also names a batch that ends in it. */
+/**
+ * The operations that cannot store an input. Any other may, in an encoding that hides its id. `COMMIT` is not among them,
+ * because the relay records a batch such as `INSERT …; COMMIT` under that name.
+ */
 const STORING_NOTHING: ReadonlySet<string> = new Set(
   "connect BEGIN ROLLBACK SAVEPOINT RELEASE SET SHOW CREATE ALTER DROP TRUNCATE".split(" "),
 );

@@ -65,7 +65,7 @@ export interface AuditOptions {
   readonly allow?: readonly string[] | undefined;
 }
 
-/** What a traffic has found in its sink. */
+/** The result of comparing the ids that `keepSending()` has sent with the contents of its sink. */
 export interface TrafficCount {
   readonly topic: string;
   /** Null if the sink is a function. */

@@ -12,7 +12,7 @@ import { type Outcome, SINK_TIMEOUT_MS, type SinkWait, waitForSink } from "./sin
 import { functionSink, type Sink, type SinkFunction, topicSink } from "./sinks.ts";
 import type { TrafficCluster, TrafficTopic } from "./traffic-topic.ts";
 
-/** What a comparison waits for, and what it does meanwhile. */
+/** The options of a comparison: its timeout, whether it waits to rule out duplicates, and a callback for use during the wait. */
 export interface CompareOptions
   extends WaitOptions, Pick<SinkWait, "checksDuplicates" | "onCheck"> {}
 

@@ -78,7 +78,7 @@ export async function waitForSink(wait: SinkWait): Promise<Outcome> {
   }
 }
 
-/** What the readings of one wait have shown so far. */
+/** The progress of the sink and of the consumer groups during one wait. */
 class History {
   readonly startMs = clock.nowMs();
   /** When the sink last lacked fewer ids than ever, or the groups had less lag. Null if that has not happened. */
