@@ -43,6 +43,7 @@ const LAYERS: Readonly<Record<string, string>> = {
     "model < text < advice, causes, exploration < findings, trace < summary < html < formats < .",
   "src/kit/control": "api < client, server",
   "src/kit/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
+  "src/kit/targets/supervisor": "state < admin < evidence, faults < scenarios < . < operations",
   "src/run": "outcomes, relays < application < engine",
   "src/run/application": "addresses, execution < delivery < . < processes < dependencies < compose",
   "src/run/application/delivery": "common < feeds, sinks < .",

@@ -13,8 +13,8 @@ import type {
 import { invoke, parseInput } from "../../kit/control/api/operations.ts";
 import { loadFastify } from "../../kit/control/server/http.ts";
 import { parseSpec } from "../../kit/targets/supervisor/target-options.ts";
-import { ClusterLifecycle } from "../../kit/targets/supervisor/lifecycle.ts";
-import { audit } from "../../kit/targets/supervisor/audit-operation.ts";
+import { ClusterLifecycle } from "../../kit/targets/supervisor/operations/lifecycle.ts";
+import { audit } from "../../kit/targets/supervisor/operations/audit-operations.ts";
 import type { Supervisor } from "../../kit/targets/supervisor/supervisor.ts";
 
 let lifecycle: ClusterLifecycle | null = null;

@@ -6,9 +6,9 @@ import {
   explainNoController,
   explainStranded,
   isBlockedBetween,
-} from "../../../kit/targets/supervisor/quorum.ts";
+} from "../../../kit/targets/supervisor/state/quorum.ts";
 import type { Supervisor } from "../../../kit/targets/supervisor/supervisor.ts";
-import { NO_METADATA_LOSS } from "../../../kit/targets/supervisor/wiped-disks.ts";
+import { NO_METADATA_LOSS } from "../../../kit/targets/supervisor/state/wiped-disks.ts";
 import type { NodeSummary, Outage, PartitionSummary, Quorum } from "../../api/types.ts";
 import type { Sample } from "./sample.ts";
 

@@ -1,6 +1,6 @@
 // The table of control operations. The types, the HTTP routes, the OpenAPI document, the commands of
 // `holdfast cluster` and their documentation follow from it. To add an operation, add an entry here, and a
-// handler of the same name to one of the tables in `HANDLERS` (../../targets/supervisor/handlers.ts).
+// handler of the same name to one of the tables in `HANDLERS` (../../targets/supervisor/operations/handlers.ts).
 //
 // This file loads zod. The library, the CLI and the console's pages import only its types, and use catalog.ts.
 import * as z from "zod";

@@ -11,25 +11,25 @@ import type {
   RequestMatch,
   WaitOptions,
 } from "../../control/api/types.ts";
-import { Admin } from "./admin.ts";
-import { Auditor } from "./audit-process.ts";
+import { Admin } from "./admin/admin.ts";
+import { Auditor } from "./evidence/audit-process.ts";
 import type { Backend } from "../nodes/backend.ts";
-import { Capabilities } from "./capabilities.ts";
-import { FaultHistory } from "./fault-history.ts";
-import { FaultRegistry } from "./faults.ts";
-import { Links } from "./links.ts";
+import { Capabilities } from "./faults/capabilities.ts";
+import { FaultHistory } from "./faults/fault-history.ts";
+import { FaultRegistry } from "./faults/fault-registry.ts";
+import { Links } from "./faults/links.ts";
 import type { NodeListeners, SupervisedNode } from "../nodes/node.ts";
-import { RequestFaults } from "./request-faults.ts";
+import { RequestInterception } from "./faults/request-interception.ts";
 import { RequestGate } from "../../wire/request-gate.ts";
-import { SecurityOperations } from "./security.ts";
-import { brokerWithId, infoOf, receiversOf, Selection } from "./selectors.ts";
-import { clusterDeadline, Snapshot } from "./snapshot.ts";
-import { stateFaultsOf } from "./state-faults.ts";
-import { StartedScenarios } from "./started-scenarios.ts";
+import { SecurityOperations } from "./faults/security.ts";
+import { brokerWithId, infoOf, receiversOf, Selection } from "./state/selectors.ts";
+import { clusterDeadline, Snapshot } from "./state/snapshot.ts";
+import { stateFaultsOf } from "./faults/state-faults.ts";
+import { StartedScenarios } from "./scenarios/started-scenarios.ts";
 import { type Deadline, Pending, within } from "../../../client/wait.ts";
-import { ClusterTarget } from "./target.ts";
-import { ClusterTimeline, type TimelineHost } from "./timeline.ts";
-import { WipedDisks } from "./wiped-disks.ts";
+import { ClusterTarget } from "./scenarios/target.ts";
+import { ClusterTimeline, type TimelineHost } from "./evidence/timeline.ts";
+import { WipedDisks } from "./state/wiped-disks.ts";
 
 /** How long an admin operation keeps later mutations waiting. One that takes longer is waiting for the cluster. */
 const ADMIN_HOLD_MS = 1_000;
@@ -79,7 +79,7 @@ export class Supervisor {
     nowMs: () => this.timeline.nowMs(),
     isInScenario: () => this.target.isInUse,
   });
-  readonly requestFaults: RequestFaults;
+  readonly requestFaults: RequestInterception;
   readonly securityOperations: SecurityOperations;
   readonly #gate = new RequestGate(this.#nodes);
   readonly scenarios = new StartedScenarios();
@@ -105,7 +105,7 @@ export class Supervisor {
     this.securityOperations = new SecurityOperations(backend.security, this.history);
     this.timeline = new ClusterTimeline(host, backend, spec.ledger);
     this.auditor = new Auditor(host.signal);
-    this.requestFaults = new RequestFaults({ registry: this.faults, dataDir: host.dataDir });
+    this.requestFaults = new RequestInterception({ registry: this.faults, dataDir: host.dataDir });
     this.target = new ClusterTarget(
       {
         cluster: this.operations,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Backend } from "../../../../../src/kit/targets/nodes/backend.ts";
 import type { SupervisedNode } from "../../../../../src/kit/targets/nodes/node.ts";
-import { HANDLERS } from "../../../../../src/kit/targets/supervisor/handlers.ts";
+import { HANDLERS } from "../../../../../src/kit/targets/supervisor/operations/handlers.ts";
 import {
   Supervisor,
   type SupervisorHost,

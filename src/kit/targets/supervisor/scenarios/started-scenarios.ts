@@ -1,0 +1,85 @@
+import { must } from "../../../../base/assert.ts";
+import { ClusterError, messageOf } from "../../../../client/errors.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../../../client/wait.ts";
+import { playCombination } from "../../../../faults/play-combination.ts";
+import { playScenario } from "../../../../faults/play.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../faults/scenarios/built-in.ts";
+import type { AnyScenario } from "../../../../faults/selection.ts";
+import type { Target, TargetSession } from "../../../../faults/model/fault-target.ts";
+import type { ScenarioAim } from "../../../../faults/model/types.ts";
+import type { StartedScenario } from "../../../control/api/active-faults.ts";
+import type { InputOf, OutputOf } from "../../../control/api/operations.ts";
+
+type ScenarioResult = OutputOf<"scenario">;
+
+/** The scenarios that were started through the control API, with their results. Ids count from 1. */
+export class StartedScenarios {
+  readonly #started: StartedScenario[] = [];
+  readonly #results: Promise<ScenarioResult>[] = [];
+
+  /** The scenarios that have not ended, after the last one that has. They end in the order of their start. */
+  get listed(): readonly StartedScenario[] {
+    const index = this.#started.findLastIndex(({ result, error }) => result ?? error);
+    return this.#started.slice(Math.max(index, 0));
+  }
+
+  /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
+  async start(target: Target, input: InputOf<"scenario">): Promise<number> {
+    const { name } = input;
+    const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
+    const { apis } = scenario;
+    const opening = target.open({ scenario: name, apis });
+    const playing = opening.then((session) => play(session, scenario, input));
+    const started: StartedScenario = { ...input };
+    playing.then(
+      (result) => (started.result = result),
+      (error: unknown) => (started.error = messageOf(error)),
+    );
+    this.#started.push(started);
+    const id = this.#results.push(playing);
+    await opening;
+    return id;
+  }
+
+  /** Resolves when the scenario has restored the cluster. Rejects with `NOT_FOUND` for an unknown id. */
+  resultOf(id: number): Promise<ScenarioResult> {
+    const message = `No scenario has the id ${id}. Pass an id that start-scenario has returned.`;
+    return this.#results[id - 1] ?? Promise.reject(new ClusterError("NOT_FOUND", message));
+  }
+}
+
+/** Plays a scenario. Rejects with `INVALID_STATE` if it has tested nothing, unless it was cancelled. */
+async function play(
+  session: TargetSession,
+  scenario: AnyScenario,
+  { name, ...aim }: InputOf<"scenario">,
+): Promise<ScenarioResult> {
+  const steps: string[] = [];
+  const skipReasons: string[] = [];
+  const log = (sentence: string, isSkipped?: boolean): void => {
+    (isSkipped === true ? skipReasons : steps).push(sentence);
+  };
+  try {
+    const context = { session, application: null, log };
+    const metTraffic = await ("state" in scenario
+      ? playCombination(scenario, { scenario: name, ...aim }, context)
+      : playScenario(scenario, aim, context));
+    if (metTraffic && skipReasons.length === 0) return { name, metTraffic, steps };
+    if (await session.isCancelled()) return { name, metTraffic: false, steps };
+    const problem = metTraffic
+      ? `had nothing to test. ${[...steps, ...skipReasons].join(" ")}`
+      : describeMiss(scenario, aim);
+    throw new ClusterError("INVALID_STATE", `The scenario ${name} ${problem}`);
+  } finally {
+    await session.close();
+  }
+}
+
+function describeMiss({ apis }: AnyScenario, aim: ScenarioAim): string {
+  const { topic, group, timeoutMs = DEFAULT_TIMEOUT_MS } = aim;
+  const scope = `${topic === undefined ? "" : ` for topic ${topic}`}${group === undefined ? "" : ` of group ${group}`}`;
+  return (
+    `met no request to aim at, so it has tested nothing. It waited ${timeoutMs} ms for ${apis.join(" or ")} requests${scope}. ` +
+    "Keep a client of this cluster running during the scenario, check the topic and the group, or raise the timeout."
+  );
+}
