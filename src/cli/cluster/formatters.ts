@@ -8,7 +8,7 @@ import type {
 } from "../../kit/control/api/operations.ts";
 import type { FaultInfo, PartitionStatus } from "../../kit/control/api/types.ts";
 import { printable } from "../../audit/report/text/printable.ts";
-import { sections, table } from "../common/output.ts";
+import { sections, table } from "../common/table.ts";
 import { faultsTable, linksTable, requestsTable, statusText } from "./tables.ts";
 
 type Formatters = {

@@ -7,7 +7,8 @@ import { SupervisorConnection } from "../../kit/control/client/supervisor-connec
 import { describeAssumptions, KAFKA_PROFILE } from "../../audit/report/findings/assumptions.ts";
 import { holdfastCommand } from "../../audit/report/text/command.ts";
 import { profileDefaults } from "../../server/config/profiles.ts";
-import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";
+import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
+import { sections, table } from "../common/table.ts";
 import { securityText } from "../common/security.ts";
 import { removeUrlFile, writeUrlFile } from "./discovery.ts";
 import { Prompt } from "./prompt.ts";

@@ -9,7 +9,7 @@ import type {
   PartitionStatus,
 } from "../../kit/control/api/types.ts";
 import { ACTIONS } from "../../intercept/faults/actions.ts";
-import { sections, table } from "../common/output.ts";
+import { sections, table } from "../common/table.ts";
 
 /** A topic with more partitions than this is shown as one summary line. */
 const MAX_ROWS_PER_TOPIC = 12;

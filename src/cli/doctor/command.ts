@@ -2,7 +2,8 @@ import { Command, InvalidArgumentError } from "commander";
 import { type Address, addressText, parseAddress as addressOf } from "../../base/address.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
-import { printResult, sections, table, withProgress } from "../common/output.ts";
+import { printResult, withProgress } from "../common/output.ts";
+import { sections, table } from "../common/table.ts";
 import {
   commandConfigOption,
   type ConnectionFlags,

@@ -13,7 +13,8 @@ import { checkPageIsOwn, createDirectories } from "../../audit/report/formats/fi
 import { renderLabPage } from "../../lab/page/page.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
-import { print, printDiagnostic, printResult, sections, withProgress } from "../common/output.ts";
+import { print, printDiagnostic, printResult, withProgress } from "../common/output.ts";
+import { sections } from "../common/table.ts";
 import { WorkerPool } from "../common/worker-pool.ts";
 import { cellsText, overviewText, summaryText } from "./text.ts";
 

@@ -2,7 +2,7 @@
 import { countText } from "../../lab/matrix/cell-text.ts";
 import { FAULTS } from "../../lab/matrix/cells.ts";
 import { type CellReport, hasLoss, type LabReport } from "../../lab/matrix/results.ts";
-import { sections, table } from "../common/output.ts";
+import { sections, table } from "../common/table.ts";
 
 /** Formats one line per fault, and then the cells with a violation in full. */
 export function overviewText({ cells }: LabReport): string {
