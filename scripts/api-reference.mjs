@@ -80,6 +80,7 @@ async function render() {
 function oneLineOf(code) {
   return code
     .replaceAll(/\s+/g, " ")
+    .replaceAll(": | ", ": ")
     .replaceAll("( ", "(")
     .replaceAll(" )", ")")
     .replaceAll("; }", " }");

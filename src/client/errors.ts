@@ -8,7 +8,7 @@
  * - `INVALID_CONFIG`: a broker rejected its configuration.
  * - `START_FAILED`: a node exited before it served clients, or a port or directory is unusable.
  * - `TIMEOUT`: a wait ran out of time. The message says what is still wrong.
- * - `CLOSED`: the cluster has been closed, or its control API cannot be reached.
+ * - `CLOSED`: the cluster has been closed, its supervisor process has died, or its control API cannot be reached.
  * - `FORBIDDEN`: the control API rejected the request's token, Host or Origin.
  * - `INTERNAL`: a bug in Holdfast.
  */

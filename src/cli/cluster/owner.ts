@@ -1,5 +1,4 @@
 import { type FlushConfig, flushesSoonerThanKafka, flushLimitOf } from "../../base/flush-config.ts";
-import { ClusterError } from "../../client/errors.ts";
 import type { CodedAssumption } from "../../audit/checks/results/types.ts";
 import type { NodeLogEntry } from "../../kit/control/api/ipc.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../kit/control/api/types.ts";
@@ -65,10 +64,7 @@ export class ClusterOwner {
     await this.#supervisor.waitForExit();
     await this.#prompt.close();
     removeUrlFile(this.#supervisor.info);
-    // Now that the supervisor has exited, a call fails with the reason.
-    await this.#supervisor.call("info", {}).catch((error: unknown) => {
-      if (!(error instanceof ClusterError && error.code === "CLOSED")) throw error;
-    });
+    if (this.#supervisor.crash !== null) throw this.#supervisor.crash;
   }
 
   async #start(spec: ClusterSpec): Promise<void> {

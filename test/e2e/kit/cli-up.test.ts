@@ -11,6 +11,7 @@ import { CliProcess, holdfast, textWith } from "../../support/cli.ts";
 import { valuesIn, write } from "../../support/cluster-process.ts";
 import { expectPages } from "../../support/console-client.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { outputOf } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 const UP = "cluster up --base-port 0";
@@ -52,6 +53,18 @@ describe("holdfast cluster up --temporary", () => {
       expect(await cli.exited).toMatchObject({ code: 0 });
       expect(isAlive(nodes[0]!.pid!)).toBe(false);
       expect(await readdir(folder)).toEqual([]);
+    });
+  });
+
+  test("fails if its supervisor dies", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const cli = new CliProcess(TEMPORARY, { folder, env: { TMPDIR: folder } });
+      const [line] = await cli.waitFor(/.*\n/);
+      const { nodes } = JSON.parse(line) as ClusterInfo;
+      const supervisor = await outputOf("ps", ["-o", "ppid=", "-p", String(nodes[0]!.pid)]);
+      process.kill(Number(supervisor), "SIGKILL");
+      const stdout = textWith("supervisor process exited with SIGKILL");
+      expect(await cli.exited).toMatchObject({ code: 1, stdout });
     });
   });
 

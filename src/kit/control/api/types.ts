@@ -1,4 +1,5 @@
 // The data types of the test kit. All are plain JSON, because the control API carries the same values.
+// `Node` is a node id. In the arguments of `Cluster`, it may also be a `ClusterNode`.
 import type { RequestAction } from "../../../intercept/faults/action-types.ts";
 import type { DiskFaultRule } from "../../../faults/model/disk-faults.ts";
 import type { TargetInfo } from "../../../faults/model/fault-target.ts";
@@ -37,16 +38,16 @@ export interface NodeOptions {
 }
 
 /** The options of a new topic. */
-export interface TopicOptions {
+export interface TopicOptions<Node = number> {
   /** Default: the brokers' `num.partitions`, which is 1. */
   readonly partitions?: number | undefined;
   /** Default: the brokers' `default.replication.factor`, which is 3, or the number of brokers if lower. */
   readonly replicationFactor?: number | undefined;
   /**
-   * The node ids of each partition's replicas, instead of `replicationFactor`. The first is the leader, if it is
+   * The nodes of each partition's replicas, instead of `replicationFactor`. The first is the leader, if it is
    * running. With this option, `partitions` defaults to 1.
    */
-  readonly replicas?: readonly number[] | undefined;
+  readonly replicas?: readonly Node[] | undefined;
   /** Topic configs, such as `{ "flush.messages": 1 }`. */
   readonly config?: Config | undefined;
 }
@@ -245,7 +246,7 @@ export interface StartOptions extends WaitOptions {
 }
 
 /** The conditions that select client requests. A request matches if it meets all that are given. */
-export interface RequestMatch {
+export interface RequestMatch<Node = number> {
   /** The API's name in the Kafka protocol guide, such as `"Produce"` or `"OffsetCommit"`. */
   readonly api?: string | undefined;
   readonly topic?: string | undefined;
@@ -255,8 +256,8 @@ export interface RequestMatch {
   /** The producer's `transactional.id`. */
   readonly transactionalId?: string | undefined;
   readonly clientId?: string | undefined;
-  /** The id of the node that receives the request. */
-  readonly node?: number | undefined;
+  /** The node that receives the request. */
+  readonly node?: Node | undefined;
 }
 
 /** Which of the matching requests get a fault. Requests are counted across all nodes. */
@@ -272,7 +273,7 @@ export interface RequestTrigger {
 }
 
 /** A fault on client requests: which requests, how often, and what happens to them. */
-export type RequestFaultRule = RequestMatch & RequestTrigger & RequestAction;
+export type RequestFaultRule<Node = number> = RequestMatch<Node> & RequestTrigger & RequestAction;
 
 /** A client request in the request log. */
 export interface LoggedRequest {
@@ -300,7 +301,7 @@ export interface ReadTopicOptions extends WaitOptions {
 }
 
 /** A query of the request log. */
-export interface RequestFilter extends RequestMatch {
+export interface RequestFilter<Node = number> extends RequestMatch<Node> {
   /** Only requests that got the fault with this id. */
   readonly fault?: number | undefined;
   /** The max number of requests to return; the most recent ones are chosen. Default: 10,000. */

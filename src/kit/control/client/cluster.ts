@@ -2,6 +2,7 @@ import type { AuditOptions } from "../../../audit/checks/results/types.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
 import { type ScenarioName, isCrashScenario } from "../../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../../faults/model/faults.ts";
+import { ignore } from "../../../base/ignore.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
@@ -29,7 +30,13 @@ import type {
   TopicRecord,
   WaitOptions,
 } from "../api/types.ts";
-import { checked, checkNoArguments, checkOptionNames } from "./arguments.ts";
+import {
+  checked,
+  checkNoArguments,
+  checkOptionNames,
+  type PartitionAnd,
+  withPartition,
+} from "./arguments.ts";
 import type { Connection } from "./connection.ts";
 import { Fault } from "./fault.ts";
 import { ClusterNode } from "./node.ts";
@@ -81,7 +88,6 @@ export class Cluster {
   readonly #credentials: Credentials;
   /** The request faults and disk faults that were injected through this object. Other tests may share the cluster. */
   readonly #faults: Fault[] = [];
-  readonly #closed = new AbortController();
   #crashCount = 0;
   #closing: Promise<void> | null = null;
 
@@ -205,45 +211,42 @@ export class Cluster {
   }
 
   /**
-   * Resolves with a partition's state when its ISR has exactly `size` members. A follower that is running but cannot
-   * reach its leader leaves the ISR only after `replica.lag.time.max.ms`.
+   * Resolves with a partition's state when its ISR has exactly `size` members. The partition goes before the options,
+   * and is 0 by default. A follower that is running but cannot reach its leader leaves the ISR only after `replica.lag.time.max.ms`.
    *
    * Only the active controller changes an ISR, and by default every node is in its quorum. To kill two of three
    * brokers, give them only the role `"broker"` in the cluster's option `nodes`, and add a node with the role `"controller"`.
    *
-   * @example await cluster.waitForIsr("orders", 0, { size: 1 });
+   * @example await cluster.waitForIsr("orders", { size: 1 });
    */
   async waitForIsr(
     topic: string,
-    partition: number,
-    options: { readonly size: number } & WaitOptions,
+    ...args: PartitionAnd<{ readonly size: number } & WaitOptions>
   ): Promise<PartitionStatus> {
-    return this.#connection.call("waitForIsr", { ...checked(options), topic, partition });
+    const [partition, options] = withPartition(args);
+    return this.#connection.call("waitForIsr", { partition, ...checked(options), topic });
   }
 
   /**
    * Resolves with a partition's state when the node `from` no longer leads it. `leader` is then another node, or null
    * if the partition is offline. An old leader that cannot reach the controller may still act as the leader.
+   * The partition goes before the options, and is 0 by default.
    *
-   * @example await cluster.waitForLeaderChange("orders", 0, { from: leader });
+   * @example await cluster.waitForLeaderChange("orders", { from: leader });
    */
   async waitForLeaderChange(
     topic: string,
-    partition: number,
-    options: { readonly from: ClusterNode | number } & WaitOptions,
+    ...args: PartitionAnd<{ readonly from: ClusterNode | number } & WaitOptions>
   ): Promise<PartitionStatus> {
-    const { from } = checked(options);
-    const input = {
-      ...options,
-      topic,
-      partition,
-      from: from instanceof ClusterNode ? from.id : from,
-    };
-    return this.#connection.call("waitForLeaderChange", input);
+    const [partition, options] = withPartition(args);
+    return this.#connection.call("waitForLeaderChange", { partition, ...checked(options), topic });
   }
 
   /** Creates a topic, and resolves when its partitions have leaders that all brokers know. */
-  async createTopic(topic: string, options: TopicOptions & WaitOptions = {}): Promise<void> {
+  async createTopic(
+    topic: string,
+    options: TopicOptions<ClusterNode | number> & WaitOptions = {},
+  ): Promise<void> {
     await this.#connection.call("createTopic", { ...checked(options), topic });
   }
 
@@ -282,7 +285,8 @@ export class Cluster {
    */
   keepSending(topic: string, send: SendFunction, options: TrafficOptions = {}): Traffic {
     const cluster: TrafficCluster = {
-      closed: this.#closed.signal,
+      closed: this.#connection.closed.signal,
+      ping: () => void this.#connection.call("info", {}).catch(ignore),
       faults: this.#faults,
       readIds: (name, from, wait) =>
         this.#connection.call("readIds", { topic: name, ...from, ...wait }),
@@ -309,21 +313,13 @@ export class Cluster {
 
   /** Moves a partition's leadership without a failure, as a rebalancing tool would. Returns the new leader. */
   async moveLeader(topic: string, partition = 0, options: MoveOptions = {}): Promise<ClusterNode> {
-    const to = options.to === undefined ? undefined : selectorOf(options.to);
-    const { id } = await this.#connection.call("moveLeader", {
-      ...checked(options),
-      topic,
-      partition,
-      to,
-    });
-    return this.node(id);
+    const input = { ...checked(options), topic, partition };
+    return this.node((await this.#connection.call("moveLeader", input)).id);
   }
 
   /** Moves the coordinator of a consumer group or a transactional id to another broker, and returns that broker. */
   async moveCoordinator(options: CoordinatorKey & MoveOptions): Promise<ClusterNode> {
-    const to = options.to === undefined ? undefined : selectorOf(options.to);
-    const { id } = await this.#connection.call("moveCoordinator", { ...checked(options), to });
-    return this.node(id);
+    return this.node((await this.#connection.call("moveCoordinator", checked(options))).id);
   }
 
   /**
@@ -356,11 +352,11 @@ export class Cluster {
     return (await this.#connection.call("configureTopic", input)).previous;
   }
 
-  /** Moves a partition to the nodes with these ids. Returns the previous ids when the reassignment is complete. */
+  /** Moves a partition to these nodes. Returns the ids of the previous ones when the reassignment is complete. */
   async reassign(
     topic: string,
     partition: number,
-    replicas: readonly number[],
+    replicas: readonly (ClusterNode | number)[],
     options: WaitOptions = {},
   ): Promise<readonly number[]> {
     const input = { ...checked(options), topic, partition, replicas };
@@ -395,7 +391,7 @@ export class Cluster {
    * connection at its next request, unless that request starts a re-authentication.
    */
   async expireSessions(options: ExpireSessionsOptions = {}): Promise<number> {
-    return (await this.#connection.call("expireSessions", withSelectors(options))).count;
+    return (await this.#connection.call("expireSessions", checked(options))).count;
   }
 
   /**
@@ -404,7 +400,7 @@ export class Cluster {
    * @example await cluster.rotateCertificate({ nodes: ["leader:orders/0"], to: "expired" });
    */
   async rotateCertificate(options: RotateCertificateOptions = {}): Promise<void> {
-    await this.#connection.call("rotateCertificate", withSelectors(options));
+    await this.#connection.call("rotateCertificate", checked(options));
   }
 
   /** Adds an ACL, and resolves when all brokers that reach the active controller enforce it. */
@@ -444,7 +440,7 @@ export class Cluster {
    * @example await cluster.partitionNetwork([1], [2, 3]);
    */
   async partitionNetwork(...groups: readonly (readonly NodeReference[])[]): Promise<void> {
-    await this.#connection.call("partitionNetwork", { groups: groups.map(selectorsOf) });
+    await this.#connection.call("partitionNetwork", { groups });
   }
 
   /** Blocks traffic in one direction only: from one node to another. */
@@ -453,13 +449,12 @@ export class Cluster {
     readonly to: NodeReference;
   }): Promise<void> {
     const { from, to } = checked(link);
-    const groups = [[selectorOf(from)], [selectorOf(to)]];
-    await this.#connection.call("partitionNetwork", { groups, oneWay: true });
+    await this.#connection.call("partitionNetwork", { groups: [[from], [to]], oneWay: true });
   }
 
   /** Blocks all traffic between one node and the others. Clients still reach it. */
   async isolate(node: NodeReference): Promise<void> {
-    await this.#connection.call("isolate", { node: selectorOf(node) });
+    await this.#connection.call("isolate", { node });
   }
 
   /** Delays each message from one node to another by `latencyMs`. Either may be `"all"`. */
@@ -468,11 +463,7 @@ export class Cluster {
     readonly to: NodeReference;
     readonly latencyMs: number;
   }): Promise<void> {
-    await this.#connection.call("degrade", {
-      ...checked(link),
-      from: selectorOf(link.from),
-      to: selectorOf(link.to),
-    });
+    await this.#connection.call("degrade", checked(link));
   }
 
   /** Undoes `partitionNetwork`, `blockLink`, `isolate` and `degrade`, and nothing else. */
@@ -485,7 +476,7 @@ export class Cluster {
    *
    * @example await cluster.injectRequestFault({ api: "Produce", topic: "orders", action: "drop-response", times: 1 });
    */
-  async injectRequestFault(rule: RequestFaultRule): Promise<Fault> {
+  async injectRequestFault(rule: RequestFaultRule<ClusterNode | number>): Promise<Fault> {
     const { id } = await this.#connection.call("injectRequestFault", rule);
     const fault = new Fault(this.#connection, id);
     this.#faults.push(fault);
@@ -501,7 +492,16 @@ export class Cluster {
    *
    * @example await cluster.scenario("unreplicated-tail", { topic: "orders" });
    */
-  async scenario(name: ScenarioName, options: ScenarioOptions = {}): Promise<ScenarioResult> {
+  scenario(name: ScenarioName, options: ScenarioOptions = {}): Promise<ScenarioResult> {
+    const playing = this.#play(name, options).catch((error: unknown) => {
+      // A test awaits its scenario after its sends. If it ends before that, the close is no unhandled rejection.
+      if (error instanceof ClusterError && error.code === "CLOSED") playing.catch(ignore);
+      throw error;
+    });
+    return playing;
+  }
+
+  async #play(name: ScenarioName, options: ScenarioOptions): Promise<ScenarioResult> {
     const { crash, ...aim } = checked(options);
     const isCrash = isCrashScenario(name);
     if (isCrash && typeof crash !== "function") {
@@ -523,7 +523,9 @@ export class Cluster {
   }
 
   /** Returns the client requests that the nodes have received and that match the filter, oldest first. */
-  async requests(filter: RequestFilter = {}): Promise<readonly LoggedRequest[]> {
+  async requests(
+    filter: RequestFilter<ClusterNode | number> = {},
+  ): Promise<readonly LoggedRequest[]> {
     return (await this.#connection.call("requests", filter)).requests;
   }
 
@@ -561,7 +563,7 @@ export class Cluster {
   }
 
   async #close(): Promise<void> {
-    this.#closed.abort(new ClusterError("CLOSED", "The cluster has been closed"));
+    this.#connection.closed.abort(new ClusterError("CLOSED", "The cluster has been closed"));
     try {
       await this.#connection.call("close", {});
     } catch (error) {
@@ -586,18 +588,4 @@ export class Cluster {
     const { id } = await this.#connection.call("findNode", { ...checked(options), node });
     return this.node(id);
   }
-}
-
-function selectorOf(node: NodeReference): NodeSelector {
-  return node instanceof ClusterNode ? node.id : node;
-}
-
-function selectorsOf(nodes: readonly NodeReference[]): readonly NodeSelector[] {
-  // Leave a value that is not a list to the supervisor's validation.
-  return Array.isArray(nodes) ? nodes.map(selectorOf) : (nodes as readonly NodeSelector[]);
-}
-
-function withSelectors<Options extends Pick<ExpireSessionsOptions, "nodes">>(options: Options) {
-  const { nodes, ...others } = checked(options);
-  return { nodes: nodes && selectorsOf(nodes), ...others };
 }

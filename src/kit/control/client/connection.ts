@@ -2,12 +2,20 @@ import { ClusterError } from "../../../client/errors.ts";
 import type { InputOf, OperationName, OutputOf } from "../api/operations.ts";
 import type { ClusterInfo } from "../api/types.ts";
 
+/** An operation's input, in which a `ClusterNode` may stand for its id. */
+type WithNodes<T> = T extends number
+  ? T | { toJSON(): T }
+  : { [Key in keyof T]: WithNodes<T[Key]> };
+export type CallInput<Name extends OperationName> = WithNodes<InputOf<Name>>;
+
 /** A way to call the operations of one cluster: the supervisor's IPC channel, or its control API. */
 export interface Connection {
   /** The most recent info that the supervisor has sent. */
   readonly info: ClusterInfo;
+  /** Aborts with CLOSED once the cluster is known to be ending, for whatever reason. */
+  readonly closed: AbortController;
   /** Calls an operation. Rejects with ClusterError. */
-  call<Name extends OperationName>(name: Name, input: InputOf<Name>): Promise<OutputOf<Name>>;
+  call<Name extends OperationName>(name: Name, input: CallInput<Name>): Promise<OutputOf<Name>>;
 }
 
 /** Converts an operation's input to JSON. Throws ClusterError for a value that JSON would change or reject. */

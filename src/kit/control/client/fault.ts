@@ -1,3 +1,4 @@
+import { ignore } from "../../../base/ignore.ts";
 import type { FaultInfo, WaitOptions } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
@@ -38,5 +39,10 @@ export class Fault {
   /** Removes the fault. Requests that it is already delaying stay delayed. */
   async remove(): Promise<void> {
     await this.#connection.call("removeFault", { id: this.id });
+  }
+
+  /** Removes the fault at the end of an `await using` block. It never rejects, which would hide the block's own error. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.remove().catch(ignore);
   }
 }

@@ -2,12 +2,14 @@ import { must } from "../../../base/assert.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
 import { QUERIES, WAITING_MUTATIONS } from "../api/catalog.ts";
 import { pathOf } from "../api/names.ts";
-import type { InputOf, OperationName, OutputOf } from "../api/operations.ts";
+import type { OperationName, OutputOf } from "../api/operations.ts";
 import type { ClusterInfo } from "../api/types.ts";
-import { type Connection, toJson } from "./connection.ts";
+import { type CallInput, type Connection, toJson } from "./connection.ts";
 
 /** A connection to a cluster through its HTTP control API. */
 export class HttpConnection implements Connection {
+  /** Is replaced after a failure to reach the control API, because later calls may reach it again. */
+  closed = new AbortController();
   readonly #url: URL;
   readonly #token: string | undefined;
   #info: ClusterInfo | null = null;
@@ -39,7 +41,7 @@ export class HttpConnection implements Connection {
 
   async call<Name extends OperationName>(
     name: Name,
-    input: InputOf<Name>,
+    input: CallInput<Name>,
   ): Promise<OutputOf<Name>> {
     const output = await (QUERIES.includes(name)
       ? this.#post(name, input)
@@ -50,7 +52,7 @@ export class HttpConnection implements Connection {
 
   async #mutate<Name extends OperationName>(
     name: Name,
-    input: InputOf<Name>,
+    input: CallInput<Name>,
   ): Promise<OutputOf<Name>> {
     const previous = this.#lastMutation;
     let release = (): void => undefined;
@@ -72,7 +74,7 @@ export class HttpConnection implements Connection {
 
   async #post<Name extends OperationName>(
     name: Name,
-    input: InputOf<Name>,
+    input: CallInput<Name>,
     onSent?: () => void,
   ): Promise<OutputOf<Name>> {
     const { status, text } = await this.#exchange(pathOf(name), toJson(input), onSent);
@@ -100,7 +102,10 @@ export class HttpConnection implements Connection {
     return new Promise((resolve, reject) => {
       const fail = (cause: Error): void => {
         const message = `Cannot reach the control API at ${this.#url.origin} (${cause.message}). Check that the cluster is running.`;
-        reject(new ClusterError("CLOSED", message, { cause }));
+        const error = new ClusterError("CLOSED", message, { cause });
+        this.closed.abort(error);
+        this.closed = new AbortController();
+        reject(error);
       };
       const url = this.#url.origin + this.#url.pathname.replace(/\/$/, "") + path;
       request(url, { method: "POST", headers, agent: false }, (response) => {

@@ -151,6 +151,11 @@ export class ClusterNode {
     return (await this.#connection.call("logs", { node: this.id })).text;
   }
 
+  /** Returns the id, which is how every call sends a node. @internal */
+  toJSON(): number {
+    return this.id;
+  }
+
   #info(): NodeInfo {
     const info = this.#connection.info.nodes.find(({ id }) => id === this.id);
     return must(info, "the node must belong to the cluster");

@@ -3,7 +3,13 @@ import { ClusterError } from "../../../client/errors.ts";
 import type { ConnectionSecurity } from "../../../client/socket.ts";
 import type { PartitionId, PartitionMetadata } from "../../../client/topic-problems.ts";
 import type { ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
-import { checkCount, checkTopicName, checkWaitOptions } from "./arguments.ts";
+import {
+  checkCount,
+  checkTopicName,
+  checkWaitOptions,
+  type PartitionAnd,
+  withPartition,
+} from "./arguments.ts";
 import { type SendFunction, Traffic, type TrafficOptions } from "./traffic.ts";
 import type { TrafficCluster } from "./traffic-topic.ts";
 
@@ -41,12 +47,12 @@ export class ObservedCluster {
     return { id: await this.#observer.leaderOf(id, options.timeoutMs) };
   }
 
-  /** Resolves with a partition's state when its leader reports an ISR of exactly `size` members. Rejects with `NOT_FOUND`. */
+  /** Like {@link Cluster.waitForIsr}, with the ISR that the partition's leader reports. Rejects with `NOT_FOUND`. */
   async waitForIsr(
     topic: string,
-    partition: number,
-    options: { readonly size: number } & WaitOptions,
+    ...args: PartitionAnd<{ readonly size: number } & WaitOptions>
   ): Promise<PartitionMetadata> {
+    const [partition, options] = withPartition(args);
     const id = partitionIdOf("waitForIsr", topic, partition);
     checkWaitOptions("waitForIsr", options, ["size"]);
     checkCount("waitForIsr: size", options.size, 1);

@@ -51,6 +51,12 @@ export class Sender {
     }
   }
 
+  /** Repeats `action` until the sends end. That does not keep the process alive. */
+  everySecond(action: () => void): void {
+    const tick = (): void => (this.hasEnded() ? timers.clearInterval(interval) : action());
+    const interval = timers.setInterval(tick, 1_000).unref();
+  }
+
   #checkTimers(): void {
     if (!areTimersFake()) return;
     this.#misuse ??= new ClusterError(

@@ -10,9 +10,9 @@ import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "./node-options.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
 import type { Target, TargetSession } from "../../../faults/model/fault-target.ts";
 import type { Arguments, RemoteObject, SupervisorCalls, SupervisorEvents } from "../api/ipc.ts";
-import type { InputOf, OperationName, OutputOf } from "../api/operations.ts";
+import type { OperationName, OutputOf } from "../api/operations.ts";
 import type { ClusterInfo, ClusterSpec } from "../api/types.ts";
-import { type Connection, toJson } from "./connection.ts";
+import { type CallInput, type Connection, toJson } from "./connection.ts";
 
 type Listeners = { readonly [Name in keyof SupervisorEvents]?: SupervisorEvents[Name] | undefined };
 type ResultOf<Name extends keyof SupervisorCalls> = Awaited<ReturnType<SupervisorCalls[Name]>>;
@@ -42,6 +42,9 @@ function supervisorArguments(): string[] {
 export class SupervisorConnection implements Connection {
   /** Resolves when the supervisor has exited. Unlike `waitForExit`, it does not keep this process alive. */
   readonly exited: Promise<void>;
+  readonly closed = new AbortController();
+  /** Set if the supervisor has died. Calls then reject with CLOSED, and the same message. */
+  crash: ClusterError | null = null;
   readonly #child: ChildProcess;
   readonly #channel: BirpcReturn<Channel, SupervisorEvents>;
   readonly #wantsLogs: boolean;
@@ -100,14 +103,15 @@ export class SupervisorConnection implements Connection {
     try {
       await this.request("start", spec, { wantsLogs: this.#wantsLogs, evidence });
     } catch (error) {
+      const failure = this.crash ?? error;
       await this.terminate();
-      throw error;
+      throw failure;
     }
   }
 
   async call<Name extends OperationName>(
     name: Name,
-    input: InputOf<Name>,
+    input: CallInput<Name>,
   ): Promise<OutputOf<Name>> {
     const output = await this.request("callOperation", name, input);
     if (name === "close") await this.waitForExit();
@@ -126,6 +130,7 @@ export class SupervisorConnection implements Connection {
 
   /** Ends the cluster in any state, also during its start. Resolves when the supervisor has exited. */
   terminate(): Promise<void> {
+    this.closed.abort(new ClusterError("CLOSED", "The cluster has been closed"));
     this.#child.kill("SIGTERM");
     return this.waitForExit();
   }
@@ -164,13 +169,13 @@ export class SupervisorConnection implements Connection {
 
   #onExit(status: number | string | null): void {
     const output = this.#errorOutput.trim();
-    this.#exitError =
-      status === 0 || (status === "SIGTERM" && this.#child.killed)
-        ? new ClusterError("CLOSED", "The cluster has been closed")
-        : new ClusterError(
-            "INTERNAL",
-            `The cluster's supervisor process exited with ${status ?? "an error"}${output === "" ? "" : `:\n${output}`}`,
-          );
+    if (status !== 0 && !(status === "SIGTERM" && this.#child.killed)) {
+      const message = `The cluster's supervisor process exited with ${status ?? "an error"}`;
+      this.crash = new ClusterError("INTERNAL", output === "" ? message : `${message}:\n${output}`);
+    }
+    const reason = this.crash?.message ?? "The cluster has been closed";
+    this.#exitError = new ClusterError("CLOSED", reason);
+    this.closed.abort(this.#exitError);
     void this.#channel.$rejectPendingCalls(({ reject }) => reject(this.#exitError));
   }
 

@@ -12,6 +12,8 @@ import type { ReadIds } from "./sinks.ts";
 export interface TrafficCluster {
   /** Aborts when the cluster closes. */
   readonly closed: AbortSignal;
+  /** Makes a cheap call. Without one, a connection over HTTP would not notice that the cluster has closed. */
+  readonly ping?: () => void;
   /** The request faults and disk faults that the test has injected, oldest first. The list grows. */
   readonly faults: readonly Pick<Fault, "id" | "info">[];
   readonly readIds: ReadIds;

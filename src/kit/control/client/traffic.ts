@@ -124,6 +124,7 @@ export class Traffic {
     // Each traffic listens to the signal while it waits.
     setMaxListeners(0, cluster.closed);
     void this.#comparer.watchConsumers();
+    if (cluster.ping !== undefined) sender.everySecond(cluster.ping);
     this.#beginning = cluster.audits?.begin();
     // `stop` reports an error of the beginning.
     void Promise.allSettled([this.#beginning, this.#topic.readStart(() => sender.hasEnded())]).then(
@@ -179,6 +180,13 @@ export class Traffic {
     } finally {
       this.#comparer.isWatching = false;
     }
+  }
+
+  /** Stops sending at the end of an `await using` block. It waits for no send, and compares nothing. */
+  [Symbol.asyncDispose](): Promise<void> {
+    this.#sender.isStopped = true;
+    this.#comparer.isWatching = false;
+    return Promise.resolve();
   }
 
   /**
