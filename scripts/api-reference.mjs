@@ -25,8 +25,12 @@ const SIGNATURE = /(?<=^#+ .*\n\n)```ts\n(?!type )([^]*?);?\n```/gm;
 /** The headings of a union's documented members, each above the member's type and its comment. */
 const UNION_MEMBER = /^(?:#+ Union Members\n\n)?#+ Type Literal\n\n(`.*`)\n\n(.*)\n\n/gm;
 
+/** TypeDoc spells out the union of an optional property. */
+const API_NAMES = /(?<=`api\?` \| )(\\\| `"\w+"` )+/g;
+
 const markdown = (await render())
   .replaceAll(REDUNDANT, "")
+  .replaceAll(API_NAMES, "`ApiName` ")
   .replaceAll(SIGNATURE, (_, code) => `\`${oneLineOf(code)}\``)
   .replaceAll(UNION_MEMBER, "- $1: $2\n\n")
   .replaceAll(/^##### /gm, "#### ");
@@ -86,7 +90,7 @@ function oneLineOf(code) {
     .replaceAll("; }", " }");
 }
 
-/** Returns the rows of the table of stable names. The kind of a row is a section's title, or a class in code font. */
+/** Returns the rows of the table of stable names. The kind of a row is a section's title, or a class or a result in code font. */
 function stableNames() {
   const [, section] = readFileSync("docs/reference/stability.md", "utf8").split(/^### /m);
   const namesIn = (text) => [...text.matchAll(/`(\w+)`/g)].map(([, name]) => name);
@@ -101,14 +105,18 @@ function stableNames() {
 function keepOnly(project, rows) {
   const sections = new Map();
   const kept = new Set();
+  const owners = new Set();
+  const classes = project.groups.find(({ title }) => title === "Classes").children;
   for (const { kind, owner, names } of rows) {
     const parent = owner === undefined ? project : childOf(project, owner);
     const children = names.map((name) => childOf(parent, name));
-    const [title, exports] = owner === undefined ? [kind, children] : ["Classes", [parent]];
+    const section = classes.includes(parent) ? "Classes" : "Results";
+    const [title, exports] = owner === undefined ? [kind, children] : [section, [parent]];
+    if (owner !== undefined) owners.add(parent);
     sections.set(title, [...new Set([...(sections.get(title) ?? []), ...exports])]);
     for (const each of [...exports, ...children]) kept.add(each);
   }
-  for (const parent of [...sections.get("Classes"), project]) {
+  for (const parent of [...owners, project]) {
     const others = parent.children.filter((each) => !kept.has(each));
     for (const each of others) project.removeReflection(each);
     for (const group of parent.groups)

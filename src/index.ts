@@ -11,8 +11,23 @@ export type { OAuthClient } from "./client/oauth-client.ts";
 export type { SaslLogin } from "./client/sasl.ts";
 export type { ConnectionSecurity } from "./client/socket.ts";
 export type { PartitionMetadata } from "./client/topic-problems.ts";
-export type * from "./kit/control/api/security.ts";
-export type * from "./kit/control/api/types.ts";
+export type { SaslMechanism, SecurityOptions, SecurityInfo } from "./kit/control/api/security.ts";
+export type { SecurityProtocol, Acl, AclOperation } from "./kit/control/api/security.ts";
+export type { CertificateKind, ClientConfigs } from "./kit/control/api/security.ts";
+export type { Credentials, UserCredentials } from "./kit/control/api/security.ts";
+export type {
+  ClusterSpec,
+  ClusterProfile,
+  ControlOptions,
+  Config,
+} from "./kit/control/api/types.ts";
+export type { NodeOptions, NodeRole, NodeState, NodeInfo } from "./kit/control/api/types.ts";
+export type { ClusterInfo, ClusterStatus, FaultInfo, LinkFault } from "./kit/control/api/types.ts";
+export type { PartitionStatus, ReplicaStatus, CoordinatorKey } from "./kit/control/api/types.ts";
+export type { TopicOptions, ReadTopicOptions, TopicRecord } from "./kit/control/api/types.ts";
+export type { WaitOptions, StartOptions } from "./kit/control/api/types.ts";
+export type { RequestFaultRule, RequestMatch, RequestTrigger } from "./kit/control/api/types.ts";
+export type { RequestFilter, LoggedRequest } from "./kit/control/api/types.ts";
 export type {
   Cluster,
   ExpireSessionsOptions,
@@ -53,8 +68,10 @@ export type { DeliveryOptions } from "./run/application/delivery/spec.ts";
 export type { DependencyOptions } from "./run/application/addresses/dependency-option.ts";
 export type { RequestStep } from "./run/application/delivery/common/request-step.ts";
 export type { ApplicationOptions, ProcessOptions, SetupStep } from "./run/application/options.ts";
+export type { ApiName } from "./protocol/apis.ts";
+export type { ErrorName } from "./protocol/errors/kafka-error.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
-export type * from "./faults/model/disk-faults.ts";
+export type { DiskFailure, DiskFaultRule } from "./faults/model/disk-faults.ts";
 export {
   consumerScenarios,
   producerScenarios,

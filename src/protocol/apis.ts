@@ -258,6 +258,9 @@ export const APIS = {
   removeRaftVoter: api(removeRaftVoterRequest, removeRaftVoterResponse),
 } as const;
 
+/** The name of a client-facing API in the Kafka protocol guide, such as `"Produce"`. */
+export type ApiName = Capitalize<keyof typeof APIS>;
+
 /**
  * The APIs that nodes call on the active controller. They are never served to clients, so
  * `apiByKey` does not return them.

@@ -1,6 +1,7 @@
 import type { AuditOptions } from "../audit/checks/results/types.ts";
 import { ClusterError } from "../client/errors.ts";
 import type { WaitOptions } from "../kit/control/api/types.ts";
+import type { Cluster } from "../kit/control/client/cluster.ts";
 import type { Traffic, TrafficEvidence } from "../kit/control/client/traffic.ts";
 import type { Report } from "../audit/report/model/reporter.ts";
 import type { AuditReport } from "../audit/report/model/types.ts";
@@ -15,8 +16,18 @@ import { lineInLibraryTerms } from "../run/engine/option-table/library-terms.ts"
 import { type MatcherContext, tiedToTest } from "./pending-matcher.ts";
 import { describeFailure } from "./traffic-failure.ts";
 
-/** The matchers that `holdfast-kafka/matchers` adds to an assertion. */
-export interface HoldfastMatchers {
+type TrafficChecks = Pick<AuditOptions, "allow"> & { failOn?: readonly "duplicated"[] | undefined };
+
+type ArgumentsFor<Subject> = Subject extends AuditReport
+  ? []
+  : [options?: (Subject extends Traffic ? TrafficChecks : AuditOptions) & WaitOptions];
+
+// oxlint-disable-next-line typescript/ban-ts-comment -- Only a project without Vitest has the error.
+/** @ts-ignore */
+type VitestAssertion<Subject> = ReturnType<typeof import("vitest").expect<Subject>>;
+
+/** The matchers that `holdfast-kafka/matchers` adds to an assertion about `Subject`. Under Vitest, `this` gives the subject. */
+export interface HoldfastMatchers<Subject = never> {
   /**
    * For a traffic, it stops it, and asserts that no id is lost and, with `failOn: ["duplicated"]`, that none is duplicated.
    * The audit of its topic and its sink since it began must pass too. The failure message has the count, where the ids
@@ -31,7 +42,10 @@ export interface HoldfastMatchers {
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    * A test in which writes fail must state their number in `failedWrites`.
    */
-  toHaveNoDataLoss(options?: AuditOptions & WaitOptions): Promise<void> | undefined;
+  toHaveNoDataLoss<Actual = unknown>(
+    this: [Subject] extends [never] ? VitestAssertion<Actual> | object : unknown,
+    ...args: ArgumentsFor<NonNullable<[Subject] extends [never] ? Actual : Awaited<Subject>>>
+  ): Promise<void> | undefined;
 }
 
 /* oxlint-disable typescript/no-namespace, typescript/no-empty-object-type -- The runners define these extension points. */
@@ -43,23 +57,19 @@ declare module "vitest" {
 declare global {
   // The extension point of @types/jest.
   namespace jest {
-    interface Matchers<R, T> extends HoldfastMatchers {}
+    interface Matchers<R, T> extends HoldfastMatchers<T> {}
   }
 }
 
 // @ts-expect-error: `expect` comes with @jest/globals. In a declaration file, its absence is no error.
 declare module "expect" {
-  interface Matchers<R, T> extends HoldfastMatchers {}
+  interface Matchers<R, T> extends HoldfastMatchers<T> {}
 }
 /* oxlint-enable typescript/no-namespace, typescript/no-empty-object-type */
 
 interface MatcherResult {
   readonly pass: boolean;
   readonly message: () => string;
-}
-
-interface Auditable {
-  audit(options?: AuditOptions): Promise<AuditReport>;
 }
 
 /** The lines that have been printed. Vitest and Jest load this module again for each test file. */
@@ -180,7 +190,7 @@ function isTraffic(value: unknown): value is Traffic {
   return typeof value === "object" && value !== null && "stopWithEvidence" in value;
 }
 
-function isAuditable(value: unknown): value is Auditable {
+function isAuditable(value: unknown): value is Pick<Cluster, "audit"> {
   return typeof value === "object" && value !== null && "audit" in value;
 }
 

@@ -255,6 +255,12 @@ describe("architecture", () => {
         .filter((specifier) => !specifier.startsWith(".") && !specifier.startsWith("node:"))
         .map((specifier) => /^(@[^/]+\/[^/]+|[^/]+)/.exec(specifier)![0])
         .filter((name) => !(name in declared))
+        // A type query loads nothing.
+        .filter((name) =>
+          importsOf(file.text.replaceAll("typeof import(", "")).some((each) =>
+            each.startsWith(name),
+          ),
+        )
         .map((name) => `${file.path} imports ${name}`),
     );
     expect(wrong).toEqual([]);

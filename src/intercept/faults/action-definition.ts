@@ -1,12 +1,13 @@
 // What a request action consists of. actions.ts has the definitions. The public declarations include
 // this file, so the members that refer to the broker's types are internal.
 import type { Api } from "../../protocol/apis.ts";
+import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { CallResult, CLOSE_CONNECTION, NO_RESPONSE } from "../call.ts";
 
 /** The parameters that request actions take. An action requires all that its definition lists. */
 export interface ActionParameters {
   /** The error's name in the Kafka protocol guide, such as `"NOT_LEADER_OR_FOLLOWER"`. */
-  readonly error: string;
+  readonly error: ErrorName;
   /** The delay or throttle time in milliseconds. */
   readonly delayMs: number;
 }

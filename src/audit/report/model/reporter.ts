@@ -11,7 +11,7 @@ import type {
 } from "./exploration.ts";
 import type { Plan } from "../../../faults/model/plan.ts";
 
-/** The result of {@link run} and {@link explore}, and the content of report.json. A run with a failure is at best `inconclusive`. */
+/** The result of `run()` and `explore()`, and the content of report.json. A run with a failure is at best `inconclusive`. */
 export interface RunReport extends AuditReport {
   readonly run: RunDetails;
   /** Set if the option `jobs` or `shard` has split a run. The verdict is the worst of theirs. */

@@ -2,7 +2,7 @@ import * as z from "zod";
 import { problemOfEntry } from "../../../audit/checks/results/risk.ts";
 import { diskRule } from "../../../base/disk-fault-schema.ts";
 import { ACTION_NAMES } from "../../../intercept/faults/actions.ts";
-import { APIS } from "../../../protocol/apis.ts";
+import { type ApiName, APIS } from "../../../protocol/apis.ts";
 import { MAX_NEW_PARTITIONS } from "../../../protocol/codec/limits.ts";
 import { requestActionWith } from "../../../faults/fault-schemas.ts";
 import { PROFILES } from "../../../server/config/profiles.ts";
@@ -108,13 +108,10 @@ export const clusterSpec = input({
   ...wait,
 });
 
+const apiNames = Object.values(APIS).map((api) => api.name as ApiName);
+
 export const requestMatch = {
-  api: oneOf<string>(
-    "API",
-    Object.values(APIS).map((api) => api.name),
-  )
-    .optional()
-    .describe("Only requests of this API, such as Produce"),
+  api: oneOf("API", apiNames).optional().describe("Only requests of this API, such as Produce"),
   topic: name.optional().describe("Only requests for this topic"),
   partition: count.optional().describe("Only requests for this partition"),
   group: z.string().optional().describe("Only requests for this consumer group"),

@@ -3,6 +3,7 @@
 import type { RequestAction } from "../../../intercept/faults/action-types.ts";
 import type { DiskFaultRule } from "../../../faults/model/disk-faults.ts";
 import type { TargetInfo } from "../../../faults/model/fault-target.ts";
+import type { ApiName } from "../../../protocol/apis.ts";
 import type { SecurityInfo, SecurityOptions } from "./security.ts";
 
 export type { TopicRecord } from "../../../client/topic-read.ts";
@@ -248,7 +249,7 @@ export interface StartOptions extends WaitOptions {
 /** The conditions that select client requests. A request matches if it meets all that are given. */
 export interface RequestMatch<Node = number> {
   /** The API's name in the Kafka protocol guide, such as `"Produce"` or `"OffsetCommit"`. */
-  readonly api?: string | undefined;
+  readonly api?: ApiName | undefined;
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
   /** The consumer group id. */

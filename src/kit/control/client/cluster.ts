@@ -30,13 +30,8 @@ import type {
   TopicRecord,
   WaitOptions,
 } from "../api/types.ts";
-import {
-  checked,
-  checkNoArguments,
-  checkOptionNames,
-  type PartitionAnd,
-  withPartition,
-} from "./arguments.ts";
+import { checked, checkNoArguments, checkOptionNames } from "./arguments.ts";
+import { type PartitionAnd, withPartition } from "./default-partition.ts";
 import type { Connection } from "./connection.ts";
 import { Fault } from "./fault.ts";
 import { ClusterNode } from "./node.ts";

@@ -3,13 +3,8 @@ import { ClusterError } from "../../../client/errors.ts";
 import type { ConnectionSecurity } from "../../../client/socket.ts";
 import type { PartitionId, PartitionMetadata } from "../../../client/topic-problems.ts";
 import type { ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
-import {
-  checkCount,
-  checkTopicName,
-  checkWaitOptions,
-  type PartitionAnd,
-  withPartition,
-} from "./arguments.ts";
+import { checkCount, checkTopicName, checkWaitOptions } from "./arguments.ts";
+import { type PartitionAnd, withPartition } from "./default-partition.ts";
 import { type SendFunction, Traffic, type TrafficOptions } from "./traffic.ts";
 import type { TrafficCluster } from "./traffic-topic.ts";
 

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { SERVED_APIS } from "../../../../src/intercept/faults/apis.ts";
 import { includesVersion } from "../../../../src/protocol/codec/schema.ts";
-import { type ErrorName, isRetriable } from "../../../../src/protocol/errors/kafka-error.ts";
+import { isRetriable } from "../../../../src/protocol/errors/kafka-error.ts";
 import { CATALOGUE, outcomesOf } from "../../../../src/run/outcomes/catalogue.ts";
 import type { RequestTraits } from "../../../../src/run/outcomes/types.ts";
 import { parsePlan } from "../../../../src/faults/plan-schema.ts";
@@ -91,7 +91,7 @@ describe("the catalogue", () => {
     const wrong = all.filter(
       ({ step: { fault }, isFatal, group }) =>
         "error" in fault &&
-        isFatal === (isRetriable(fault.error as ErrorName) || group === "rebalance"),
+        isFatal === (isRetriable(fault.error) || group === "rebalance"),
     );
     expect(wrong).toEqual([]);
   });

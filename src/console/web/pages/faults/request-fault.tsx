@@ -7,6 +7,7 @@ import {
   ACTIONS,
   PARAMETERS,
 } from "../../../../intercept/faults/actions.ts";
+import type { ApiName } from "../../../../protocol/apis.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
 import { choiceOf, numberOf, optionalNumberOf, optionalTextOf, textOf } from "../../text/form.ts";
@@ -41,7 +42,7 @@ export const REQUEST_FAULT: FaultForm = {
   submit: (form) =>
     control("injectRequestFault", {
       ...actionOf(form),
-      api: optionalTextOf(form, "api"),
+      api: optionalTextOf(form, "api") as ApiName | undefined,
       topic: optionalTextOf(form, "topic"),
       partition: optionalNumberOf(form, "partition"),
       group: optionalTextOf(form, "group"),
