@@ -90,8 +90,7 @@ describe("the catalogue", () => {
   test("marks as fatal exactly the errors that clients neither retry nor rejoin after", () => {
     const wrong = all.filter(
       ({ step: { fault }, isFatal, group }) =>
-        "error" in fault &&
-        isFatal === (isRetriable(fault.error) || group === "rebalance"),
+        "error" in fault && isFatal === (isRetriable(fault.error) || group === "rebalance"),
     );
     expect(wrong).toEqual([]);
   });
