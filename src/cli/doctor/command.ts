@@ -11,11 +11,7 @@ import {
 } from "./connection-options.ts";
 import { type Check, checkAdvertised, checkBootstrap } from "./diagnosis.ts";
 import { type AdvertisedBroker, probe, type ProbeOptions, type ProbeResult } from "./probe.ts";
-import {
-  checkUnprotectedPort,
-  type UnprotectedPort,
-  unprotectedPortsOf,
-} from "./unprotected-ports.ts";
+import { checkUnprotectedPort, isSameListener, unprotectedPortsOf } from "./unprotected-ports.ts";
 
 interface DoctorOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];
@@ -84,15 +80,21 @@ async function checkOtherPorts(
       ? unprotectedPortsOf(broker, result.configs, isSecured)
       : [],
   );
-  const distinct = new Map<string, UnprotectedPort>();
-  for (const port of ports) {
-    const isKnown = typeof distinct.get(addressText(port))?.nodeId === "number";
-    if (!isKnown) distinct.set(addressText(port), port);
-  }
-  const checks = [...distinct.values()].map(async (port) =>
-    checkUnprotectedPort(port, await probe(port, { security: {}, timeoutMs }), isSecured),
+  // Of the entries for one listener, prefer the node's own, and then one that names the node.
+  const ranked = ports.toSorted(
+    (a, b) => +b.isBound - +a.isBound || +(a.nodeId === null) - +(b.nodeId === null),
   );
-  return (await Promise.all(checks)).filter((check) => check !== null);
+  const checks = [...Map.groupBy(ranked, addressText).values()]
+    .flatMap((same) => same.slice(0, 1))
+    .map(async (port) => {
+      const result = await probe(port, { security: {}, timeoutMs });
+      const check = checkUnprotectedPort(port, result, isSecured);
+      return check === null ? [] : [{ port, check }];
+    });
+  const reached = (await Promise.all(checks)).flat();
+  return reached
+    .filter((each) => each === reached.find(({ port }) => isSameListener(port, each.port)))
+    .map(({ check }) => check);
 }
 
 function reportText(checks: readonly Check[]): string {

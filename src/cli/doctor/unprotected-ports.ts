@@ -10,8 +10,10 @@ export interface UnprotectedPort extends Address {
   /** Null for an entry of `controller.quorum.bootstrap.servers`, which names no node. */
   readonly nodeId: number | null;
   readonly kind: "peer" | "client" | "admin";
-  /** Whether the port is bound to a loopback address, so that only its own machine can reach it. */
+  /** Whether the config names a loopback address. */
   readonly isLocal: boolean;
+  /** Whether the node binds that address. The address of a voter says nothing about its other interfaces. */
+  readonly isBound: boolean;
 }
 
 const KINDS = {
@@ -52,11 +54,10 @@ export function unprotectedPortsOf(
   // Kafka's default for a controller listener that the map leaves out is PLAINTEXT.
   const isPlaintext = (listenerName: string): boolean =>
     (protocols.find(([name]) => name === listenerName)?.[1] ?? "PLAINTEXT") === "PLAINTEXT";
-  const portAt = (
-    kind: UnprotectedPort["kind"],
-    text: string,
-    nodeId: number | null = broker.nodeId,
-  ) => reachablePort(broker, { kind, nodeId }, text);
+  const portAt = (kind: UnprotectedPort["kind"], text: string) =>
+    reachablePort(broker, { kind, nodeId: broker.nodeId, isBound: true }, text);
+  const voterAt = (text: string, nodeId: number | null) =>
+    reachablePort(broker, { kind: "peer", nodeId, isBound: false }, text);
 
   const ports = listOf("listeners").flatMap((entry) => {
     const [name = "", address = ""] = entry.split("://");
@@ -68,10 +69,10 @@ export function unprotectedPortsOf(
     ports.push(...listOf("holdfast.peer.listener").flatMap((address) => portAt("peer", address)));
     for (const voter of listOf("controller.quorum.voters")) {
       const [nodeId, address = ""] = voter.split("@");
-      ports.push(...portAt("peer", address, Number(nodeId)));
+      ports.push(...voterAt(address, Number(nodeId)));
     }
     const bootstrap = listOf("controller.quorum.bootstrap.servers");
-    ports.push(...bootstrap.flatMap((address) => portAt("peer", address, null)));
+    ports.push(...bootstrap.flatMap((address) => voterAt(address, null)));
   }
   return ports.filter(
     ({ kind, isLocal }) => kind === "peer" || (isSecured && (kind === "client" || !isLocal)),
@@ -90,15 +91,23 @@ export function checkUnprotectedPort(
   const { protocol, message, remedy } = KINDS[port.kind];
   if (result.kind !== protocol) return null;
   const check = { broker: port.nodeId, address: addressText(port) };
+  const scope = port.isBound ? "but only on loopback" : "on loopback (other interfaces unknown)";
   return port.isLocal && !isSecured
-    ? { ...check, status: "ok", message: `${message}, but only on loopback`, remedy: null }
+    ? { ...check, status: "ok", message: `${message}, ${scope}`, remedy: null }
     : { ...check, status: "warning", message, remedy };
+}
+
+/** Whether two entries name one listener, perhaps with different spellings of its host. */
+export function isSameListener(a: UnprotectedPort, b: UnprotectedPort): boolean {
+  if (a.port !== b.port) return false;
+  if (a.nodeId !== null && b.nodeId !== null) return a.nodeId === b.nodeId;
+  return a.host === b.host || (isLoopback(a.host) && isLoopback(b.host));
 }
 
 /** Translates an address in a broker's config into the one at which this machine may reach it. */
 function reachablePort(
   broker: Address,
-  owner: Pick<UnprotectedPort, "kind" | "nodeId">,
+  owner: Pick<UnprotectedPort, "kind" | "nodeId" | "isBound">,
   text: string,
 ): UnprotectedPort[] {
   const address = parseListenAddress(text);

@@ -163,7 +163,14 @@ describe("unprotected ports", () => {
     { kind: "controller", isLocal: true, isSecured: false, status: "ok" },
     { kind: "silent", isLocal: false, isSecured: true, status: undefined },
   ] as const)("rates a peer port: %j", ({ kind, isLocal, isSecured, status }) => {
-    const port = { kind: "peer", nodeId: 4, host: "four", port: 10092, isLocal } as const;
+    const port = {
+      kind: "peer",
+      nodeId: 4,
+      host: "four",
+      port: 10092,
+      isLocal,
+      isBound: true,
+    } as const;
     expect(checkUnprotectedPort(port, { kind }, isSecured)?.status).toBe(status);
   });
 });
