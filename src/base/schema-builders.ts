@@ -1,5 +1,6 @@
 // Builders of schemas whose errors list the valid choices.
 import * as z from "zod";
+import { firstFew } from "./first-few.ts";
 import { nearestName } from "./nearest-name.ts";
 import { unknownName } from "./unknown-name.ts";
 
@@ -12,15 +13,16 @@ export function input<Shape extends z.ZodRawShape>(
   synonyms?: ReadonlyMap<string, string>,
 ) {
   const names = Object.keys(shape);
-  const hintFor = (key = ""): string => {
+  const choices = names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
+  const describe = (key: string): string => {
     const nearest = synonyms?.get(key) ?? nearestName(key, names);
-    if (nearest !== null) return `did you mean ${JSON.stringify(nearest)}?`;
-    return names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
+    const hint = nearest === null ? choices : `did you mean ${JSON.stringify(nearest)}?`;
+    return `unknown option ${JSON.stringify(key)}; ${hint}`;
   };
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys"
-        ? `unknown option ${JSON.stringify(issue.keys[0])}; ${hintFor(issue.keys[0])}`
+        ? firstFew(issue.keys.map(describe)).join(". ")
         : undefined,
   });
 }

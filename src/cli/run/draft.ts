@@ -33,7 +33,7 @@ export interface Revision {
 
 /** Returns the new text of the file. Only the values that differ are written. */
 export function revised(text: string, { before, after, unfilled, notes }: Revision): string {
-  const ownLines = text.split("\n").filter((line) => !line.startsWith(NOTE.trim()));
+  const ownLines = text.split(/\r\n?|\n/).filter((line) => !line.startsWith(NOTE.trim()));
   const document = parseYaml(ownLines.join("\n"));
   const old = valuesOf(before, document);
   const wanted = valuesOf(after, document);

@@ -13,16 +13,27 @@ import {
 /** Matches the keys above a value that is text, even if it looks like a number or a boolean. */
 const TEXT_PATH =
   /^(?!processes\/[^/]*\/(instances|driver)$)(.*\/)?(command|env|header|config)(\/|$)/;
+const NEEDS_QUOTES = "unknown tag or alias; put a value that starts with ! or * in quotes";
+/** The end of a message of the library that quotes the file. */
+const QUOTATION = /\b: .*| \\.*/s;
 
 /** Throws a SyntaxError that names the line, and quotes nothing: the file may hold passwords. */
-export function parseYaml(text: string): Document {
+export function parseYaml(source: string): Document {
+  // In YAML, a lone CR is a line break too. The library takes it for part of the line.
+  const text = source.replaceAll(/\r\n?/g, "\n");
   const lineCounter = new LineCounter();
   const options = { lineCounter, prettyErrors: false, merge: true, logLevel: "error" } as const;
   const document = parseDocument(text, options);
   const errorAt = (offset: number, problem: string) =>
     new SyntaxError(`line ${lineCounter.linePos(offset).line}: ${problem}`);
+  // The library only warns about an unknown tag, and so reads the password `!secret` as an empty text.
+  const tag = [...document.errors, ...document.warnings].find(({ code }) => code.startsWith("TAG"));
+  if (tag !== undefined) throw errorAt(tag.pos[0], NEEDS_QUOTES);
   const [error] = document.errors;
-  if (error !== undefined) throw errorAt(error.pos[0], error.message);
+  if (error !== undefined) throw errorAt(error.pos[0], error.message.replace(QUOTATION, ""));
+  visit(document, (_position, node) => {
+    if (isAlias(node) && !node.resolve(document)) throw errorAt(node.range?.[0] ?? 0, NEEDS_QUOTES);
+  });
   visit(document, (position, node, parents) => {
     const scalar = isAlias(node) ? node.resolve(document) : node;
     if (!isScalar(scalar) || scalar.source === undefined) return undefined;

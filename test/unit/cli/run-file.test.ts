@@ -66,6 +66,23 @@ describe("holdfast.yaml", () => {
     },
   );
 
+  test.for(["\r", "\r\n"])("may end its lines with %j", (end) => {
+    const text = "# app\ncommand: ./app\nvalue: |\n  a\n  b\n#> note\nrate: 1\n";
+    const saved = text.replaceAll("\n", end);
+    const options = read(text);
+    expect(read(saved)).toEqual(options);
+    const revision = { before: options, after: options, unfilled: [], notes: [] };
+    expect(revised(saved, revision)).toBe(revised(text, revision));
+    expect(() => read(`${saved}rate: 2`)).toThrow("line 8");
+  });
+
+  test.for(["!hunter22", "!hunter22!", "*hunter22", "|hunter22", '"\\Uhunter22"', '"a" hunter22'])(
+    "rejects the password %s, and does not print it",
+    (password) => {
+      expect(() => read(`env:\n  A: ${password}\n`)).toThrow(/^(?!.*hunter).*line 2: /s);
+    },
+  );
+
   test("may have Latin-1 only in a comment", () => {
     expect(read(Buffer.from("# é\nrate: 1", "latin1"))).toEqual({ rate: 1 });
     expect(() => read(Buffer.from("# é\nenv: { A: é }", "latin1"))).toThrow(/line 2: .*UTF-8/);
@@ -83,6 +100,7 @@ describe("holdfast.yaml", () => {
     ["destination: topic:a", /unknown option "destination"; the options are .*expect,/],
     ["processes: { a: { command: x, redy: y } }", /processes.a: unknown option "redy"/],
     ["services: { db: database }", /services.db: unknown role "database".*dependency, driver, off/],
+    ["expects: a\nfeeds: b", /did you mean "expect"\? unknown option "feeds"/],
     ["value: {id}", /value: .*in quotes/],
     ["duration: soon", /duration: must be a time/],
     ["duration: 0s", /duration: Expected a time above 0/],
