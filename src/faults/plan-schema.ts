@@ -1,5 +1,6 @@
 import * as z from "zod";
 import { canHit } from "../base/disk-operations.ts";
+import { mapAll } from "../base/map-all.ts";
 import { input, oneOf, variants } from "../base/schema-builders.ts";
 import { ClusterError } from "../client/errors.ts";
 import { parse } from "../client/validate.ts";
@@ -187,12 +188,12 @@ export function parsePlan(subject: string, value: unknown): Plan {
     value,
   );
   const subjectOf = (index: number): string => `${subject}: step ${index + 1}`;
-  const steps = plan.steps.map((step, index) => parse(subjectOf(index), schemaOfStep(step), step));
-  for (const index of steps.keys()) {
+  const steps = mapAll(plan.steps, (step, at) => parse(subjectOf(at), schemaOfStep(step), step));
+  mapAll(steps, (_step, index) => {
     const problem = problemOf(steps, index);
     if (problem !== null)
       throw new ClusterError("INVALID_ARGUMENT", `${subjectOf(index)}: ${problem}`);
-  }
+  });
   const { catchUp } = plan;
   return { version: PLAN_VERSION, steps, ...(catchUp === undefined ? {} : { catchUp }) };
 }

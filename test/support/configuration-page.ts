@@ -38,7 +38,7 @@ reported as \`per-broker\`, as in Kafka, but Holdfast rejects a dynamic change o
 
 Every broker config of Kafka 4.3 is [supported](#broker-configs), [ignored](#kafka-configs-without-effect) or
 [rejected](#unsupported-kafka-configs). An unknown key is logged as a warning, with the closest known key. An invalid
-value stops the broker with exit code 78. See also the [differences from Kafka](differences.md).
+value stops the broker with exit code 78, and the error names each line that has one. See also the [differences from Kafka](differences.md).
 
 ## When a dynamic change takes effect
 

@@ -1,17 +1,12 @@
 import { resolve } from "node:path";
 import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type {
-  ClusterProfile,
-  ClusterSpec,
-  Config,
-  TopicOptions,
-} from "../../kit/control/api/types.ts";
+import type { ClusterProfile, ClusterSpec, TopicOptions } from "../../kit/control/api/types.ts";
 import { holdfastCommand } from "../../audit/report/text/command.ts";
 import { holdsCluster } from "../../kit/targets/nodes/data-files.ts";
+import { asClusterError, checkConfig, settingsOf } from "../../kit/targets/nodes/node-config.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { overridesFromEnvironment } from "../../server/config/environment.ts";
-import { ConfigError } from "../../server/config/error.ts";
 import { CLUSTER_OPTIONS, TARGET_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { addFlags } from "../common/flags.ts";
@@ -24,7 +19,7 @@ type TargetFlags = Pick<ClusterSpec, "target" | "kafkaHome" | "kafkaVersion">;
 interface UpOptions extends ClusterLocation, SecurityFlags, TargetFlags {
   readonly nodes?: number;
   readonly profile?: ClusterProfile;
-  readonly config?: Config;
+  readonly config?: ClusterSpec["config"];
   readonly topic?: Readonly<Record<string, TopicOptions>>;
   readonly basePort: number;
   readonly host?: string;
@@ -97,13 +92,18 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
       "--url selects a running cluster. For a new one, use --control-host and --control-port.",
     );
   }
+  const settings = [
+    ...(file === undefined ? [] : asClusterError(() => readPropertiesFile(file))),
+    ...settingsOf({ ...options.config, ...overridesFromEnvironment(process.env) }, "--config"),
+  ];
+  checkConfig(settings, { target: options.target, caller: "cli" });
   const spec: ClusterSpec = {
     target: options.target,
     kafkaHome: options.kafkaHome,
     kafkaVersion: options.kafkaVersion,
     nodes: options.nodes,
     profile: options.profile ?? defaultProfileOf(options),
-    config: { ...configIn(file), ...options.config, ...overridesFromEnvironment(process.env) },
+    config: Object.fromEntries(settings.map(({ key, value }) => [key, value])),
     topics: options.topic,
     security: securityOf(options),
     dataDir: dataDir === undefined ? undefined : resolve(dataDir),
@@ -134,13 +134,4 @@ function defaultProfileOf({
   dataDir = DEFAULT_DATA_DIR,
 }: UpOptions): ClusterProfile | undefined {
   return temporary === true || target === "kafka" || holdsCluster(dataDir) ? undefined : "durable";
-}
-
-function configIn(file: string | undefined): Config {
-  if (file === undefined) return {};
-  try {
-    return Object.fromEntries(readPropertiesFile(file).map(({ key, value }) => [key, value]));
-  } catch (error) {
-    throw error instanceof ConfigError ? new ClusterError("INVALID_CONFIG", error.message) : error;
-  }
 }

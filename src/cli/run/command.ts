@@ -1,5 +1,6 @@
 import { Command } from "commander";
 import { ClusterError } from "../../client/errors.ts";
+import { checkConfig, settingsOf } from "../../kit/targets/nodes/node-config.ts";
 import type { OptionTable } from "../../run/engine/option-table/definition.ts";
 import {
   APPLICATION_OPTIONS,
@@ -155,6 +156,7 @@ export async function runOptionsOf(
       'There is no command to run. Pass it after "--", pass --compose, or set command or processes in holdfast.yaml.',
     );
   }
+  checkConfig(settingsOf(options.config), { target: options.target, caller: "cli" });
   return options;
 }
 

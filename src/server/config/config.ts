@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
+import { mapAll } from "../../base/map-all.ts";
 import { validateValues, checkDirectoriesNotEmpty } from "./checks.ts";
 import { ConfigError } from "./error.ts";
-import { type BrokerConfig, type BrokerValues, CONFIG_KEYS, isConfigKey, specOf } from "./keys.ts";
+import { type BrokerConfig, type BrokerValues, CONFIG_KEYS, specOf } from "./keys.ts";
 import { type ClientListenerConfig, rawListenerConfig, resolveListeners } from "./listeners.ts";
 import { checkClusterDiscovery, checkListenerReferences, checkQuorum } from "./quorum-checks.ts";
 import { type Notice, noticesOf } from "./notices.ts";
@@ -41,6 +42,9 @@ const SINGLE_NODE_DEFAULTS: readonly Setting[] = Object.entries({
   "transaction.state.log.replication.factor": "1",
 }).map(([key, value]) => ({ key, value, where: "single-node default" }));
 
+/** The keys that decide which TLS and SASL keys apply. */
+const LISTENER_KEYS = ["listeners", "listener.security.protocol.map", "controller.listener.names"];
+
 /** Reads a `.properties` file. Throws ConfigError if it cannot be read or parsed. */
 export function readPropertiesFile(path: string): readonly Setting[] {
   try {
@@ -63,9 +67,10 @@ export function readPropertiesFile(path: string): readonly Setting[] {
 
 /**
  * Validates the given entries and fills in defaults. `hostName` is advertised for listeners without
- * a host. Throws ConfigError for the first invalid entry.
+ * a host. Throws ConfigError.
  */
 export function resolveConfig(settings: readonly Setting[], hostName = "localhost"): LoadedConfig {
+  checkSettings(settings);
   checkClusterDiscovery(settings);
   const loaded = resolveExactly(settings, hostName);
   if (!isSingleNodeCluster(loaded.config, hostName)) return loaded;
@@ -97,7 +102,9 @@ export function resolveConfigWithoutFile(
 }
 
 function resolveExactly(settings: readonly Setting[], hostName: string): LoadedConfig {
-  const given = collect(settings);
+  const given = new Map(settings.map((setting) => [setting.key, setting]));
+  unifyNodeId(given);
+  applyProfile(given);
   const nodeId = given.get("node.id");
   if (nodeId === undefined) {
     throw new ConfigError(
@@ -105,11 +112,7 @@ function resolveExactly(settings: readonly Setting[], hostName: string): LoadedC
     );
   }
   checkDirectoriesNotEmpty(given);
-  const values = Object.fromEntries(
-    Object.entries(CONFIG_KEYS).map(([key, spec]) => [key, valueOf<unknown>(spec, given.get(key))]),
-  ) as unknown as BrokerValues; // Safe: BrokerValues is derived from CONFIG_KEYS.
-  const checked = validateValues(values);
-  rejectUnsupported(given, checked);
+  const checked = validateValues(valuesOf(given));
   checkQuorum(checked, hostName);
   const listeners = resolveListeners(rawListenerConfig(checked), hostName);
   checkListenerReferences(checked, given);
@@ -165,20 +168,6 @@ function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
-/** Returns the last entry for each key. Also validates the keys that have no effect. */
-function collect(settings: readonly Setting[]): ReadonlyMap<string, Setting> {
-  const given = new Map<string, Setting>();
-  for (const setting of settings) given.set(setting.key, setting);
-  for (const [key, setting] of given) {
-    const spec = specOf(key);
-    if (spec === undefined || isConfigKey(key) || Object.hasOwn(UNSUPPORTED_KEYS, key)) continue;
-    valueOf(spec, setting);
-  }
-  unifyNodeId(given);
-  applyProfile(given);
-  return given;
-}
-
 /** Adds the configs that `holdfast.profile` stands for, unless they are set. */
 function applyProfile(given: Map<string, Setting>): void {
   const profile = valueOf(CONFIG_KEYS["holdfast.profile"], given.get("holdfast.profile"));
@@ -221,12 +210,27 @@ function valueOf<T>(spec: ConfigSpec<T>, setting: Setting | undefined): T | null
   }
 }
 
-function rejectUnsupported(given: ReadonlyMap<string, Setting>, values: BrokerValues): void {
-  for (const { key, value, where } of given.values()) {
-    if (supportOf(key, values) !== "unsupported" || isDisabled(key, value)) continue;
-    throw new ConfigError(
-      `${key} (${where}) is not supported. Remove it. The broker does not ignore this key, because ` +
-        "it affects security or where data is stored.",
-    );
-  }
+function valuesOf(given: ReadonlyMap<string, Setting>): BrokerValues {
+  return Object.fromEntries(
+    Object.entries(CONFIG_KEYS).map(([key, spec]) => [key, valueOf<unknown>(spec, given.get(key))]),
+  ) as unknown as BrokerValues; // Safe: BrokerValues is derived from CONFIG_KEYS.
+}
+
+/** Checks each entry by itself, first with `check`. Throws one ConfigError that names all invalid entries. */
+export function checkSettings(settings: readonly Setting[], check?: (each: Setting) => void): void {
+  const last = new Map(settings.map((setting) => [setting.key, setting]));
+  const values = valuesOf(new Map([...last].filter(([key]) => LISTENER_KEYS.includes(key))));
+  mapAll(settings, (setting) => {
+    check?.(setting);
+    const { key, value, where } = setting;
+    if (last.get(key) !== setting) return;
+    if (supportOf(key, values) === "unsupported" && !isDisabled(key, value)) {
+      throw new ConfigError(
+        `${key} (${where}) is not supported. Remove it. The broker does not ignore this key, because ` +
+          "it affects security or where data is stored.",
+      );
+    }
+    const spec = specOf(key);
+    if (spec !== undefined && !Object.hasOwn(UNSUPPORTED_KEYS, key)) valueOf(spec, setting);
+  });
 }

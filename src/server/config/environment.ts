@@ -1,3 +1,4 @@
+import { mapAll } from "../../base/map-all.ts";
 import { ConfigError } from "./error.ts";
 import { withoutListenerPrefix } from "./key-support.ts";
 import { specOf } from "./keys.ts";
@@ -20,12 +21,12 @@ const NON_CONFIG_VARIABLE = /_OPTS$|_LOG4J_|^KAFKA_(JMX_|VERSION$)/;
 /**
  * Reads config entries from environment variables, following Kafka's Docker image: `KAFKA_` plus
  * the key in upper case, with `_` for a dot, `__` for an underscore and `___` for a dash.
- * `CLUSTER_ID` sets `holdfast.cluster.id`. Throws ConfigError for a value that `parseVariable` rejects.
+ * `CLUSTER_ID` sets `holdfast.cluster.id`. Throws ConfigError for the values that `parseVariable` rejects.
  */
 export function configFromEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
 ): readonly Setting[] {
-  return Object.entries(environment).flatMap(([name, text]) => {
+  return mapAll(Object.entries(environment), ([name, text]) => {
     if (text === undefined) return [];
     if (name === "CLUSTER_ID")
       return { key: "holdfast.cluster.id", value: text.trim(), where: name };
@@ -38,7 +39,7 @@ export function configFromEnvironment(
     throw new ConfigError(
       `${name} is read like a value in a properties file, as in Kafka's Docker image, but ${problem}.`,
     );
-  });
+  }).flat();
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * An invalid broker configuration. The one-line message gives the key, its value, where it was set
+ * An invalid broker configuration. Each line of the message gives a key, its value, where it was set
  * and what is allowed. The process exits with code 78.
  */
 export class ConfigError extends Error {

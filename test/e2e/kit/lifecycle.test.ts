@@ -216,7 +216,7 @@ describe("a failed start leaves nothing behind", () => {
       "INVALID_CONFIG",
       "Similar configs: min.insync.replicas",
     ],
-    [{ config: { listeners: "x" } }, "INVALID_CONFIG", "listeners is set by the cluster"],
+    [{ config: { listeners: "x" } }, "INVALID_CONFIG", "listeners (config) is set by the cluster"],
     [{ config: { "num.partitions": 0 } }, "INVALID_CONFIG", "num.partitions=0"],
     [{ nodes: [{ rack: "a\0b" }] }, "INVALID_CONFIG", "no NUL character"],
     [{ nodes: [{ config: { "log.dirs": ".." } }] }, "START_FAILED", 'it holds "audit-timeline"'],

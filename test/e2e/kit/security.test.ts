@@ -334,7 +334,7 @@ test.each<[ClusterOptions, string]>([
   ],
   [
     { security: { sasl: "plain" }, config: { "super.users": "User:app" } },
-    "Use the option security",
+    "sets these broker configs itself: super.users",
   ],
 ])("startCluster rejects %j", async (options, message) => {
   await expect(start(options)).rejects.toThrow(message);

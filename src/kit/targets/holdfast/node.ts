@@ -21,7 +21,7 @@ import type { Backend, BackendContext } from "../nodes/backend.ts";
 import { removeEntries } from "../nodes/data-directory.ts";
 import { checkHasNoForeignFiles } from "../nodes/data-files.ts";
 import { type ClusterLayout, planCluster } from "../nodes/layout.ts";
-import { checkConfigKeys, overridesOf, resolveOverrides } from "../nodes/node-config.ts";
+import { checkConfig, overridesOf, resolveOverrides, settingsOf } from "../nodes/node-config.ts";
 import { exitReasonIn, parseLogLine } from "../nodes/node-log.ts";
 import { NodeProcess } from "./process.ts";
 import {
@@ -58,7 +58,7 @@ export async function openHoldfast(context: BackendContext, spec: ClusterSpec): 
     security: cluster.security,
     startTimeoutMs: 60_000,
     async start(listeners) {
-      checkConfigKeys(spec.config);
+      checkConfig(settingsOf(spec.config));
       const nodes = cluster.nodes.map(
         (layout) => new HoldfastNode(listeners, { cluster, layout, spec }),
       );
@@ -82,7 +82,7 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
   /** Creates the node without a process. Throws INVALID_CONFIG or START_FAILED. */
   constructor(listeners: NodeListeners, plan: NodePlan) {
     super(listeners, plan, PROGRAM);
-    checkConfigKeys(plan.layout.options.config, { allowsDirectories: true });
+    checkConfig(settingsOf(plan.layout.options.config), { allowsDirectories: true });
     this.#config = this.#configWith({});
     for (const directory of allDirectoriesOf(this.#config)) checkHasNoForeignFiles(directory);
   }
@@ -112,7 +112,7 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
   }
 
   validate(change: Partial<NodeSettings>): void {
-    checkConfigKeys(change.config);
+    checkConfig(settingsOf(change.config));
     this.#configWith(change);
   }
 

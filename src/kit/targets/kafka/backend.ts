@@ -9,7 +9,8 @@ import { Relays } from "./relays.ts";
 import type { KafkaNodeLayout } from "./server-config.ts";
 import type { Backend, BackendContext } from "../nodes/backend.ts";
 import { checkHasNoForeignFiles } from "../nodes/data-files.ts";
-import { checkKafkaConfig, KafkaNode } from "./node.ts";
+import { KafkaNode } from "./node.ts";
+import { checkConfig, settingsOf } from "../nodes/node-config.ts";
 import { type ClusterLayout, type NodeLayout, planCluster } from "../nodes/layout.ts";
 import { loggerOf } from "../nodes/node-log.ts";
 import type { NodeListeners } from "../nodes/node.ts";
@@ -19,7 +20,7 @@ import { LOOPBACK } from "../nodes/ports.ts";
 export async function openKafka(context: BackendContext, spec: ClusterSpec): Promise<Backend> {
   const cluster = await planCluster(context, { ...spec, target: "kafka", profile: "kafka" });
   for (const node of cluster.nodes) {
-    checkKafkaConfig({ ...spec.config, ...node.options.config });
+    checkConfig(settingsOf({ ...spec.config, ...node.options.config }), { target: "kafka" });
     checkHasNoForeignFiles(logDirectoryOf(cluster, node));
   }
   const { kafkaHome, kafkaVersion } = spec;

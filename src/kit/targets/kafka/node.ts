@@ -10,7 +10,7 @@ import type {
   NodeView,
 } from "../../../server/process/parent.ts";
 import type { ReplicaOffsets } from "../../../client/replica-offsets.ts";
-import type { Config, NodeInfo } from "../../control/api/types.ts";
+import type { NodeInfo } from "../../control/api/types.ts";
 import { isAtLeast, type KafkaDistribution } from "./distribution.ts";
 import { formatStorage } from "./format.ts";
 import { KafkaJvm } from "./jvm.ts";
@@ -20,7 +20,7 @@ import { type KafkaNodeLayout, serverConfigOf } from "./server-config.ts";
 import { removeEntries } from "../nodes/data-directory.ts";
 import { KafkaProcess } from "./process.ts";
 import { KafkaViewer } from "./view.ts";
-import { checkOwnedKeys } from "../nodes/node-config.ts";
+import { checkConfig, settingsOf } from "../nodes/node-config.ts";
 import { loggerOf, parseLogLine } from "../nodes/node-log.ts";
 import {
   type BrokerProgram,
@@ -36,8 +36,6 @@ import { ProxyHost } from "../nodes/proxy-host.ts";
 
 /** The exit code of a JVM that has run its shutdown hooks after SIGTERM. */
 const TERMINATED = 143;
-/** The configs that the supervisor sets only on Apache Kafka, or lets a Holdfast node change. */
-const OWNED_KEYS = ["inter.broker.listener.name", "log.dirs", "metadata.log.dir"];
 const LOG_LEVELS = ["debug", "info", "warn", "error", "fatal"] as const;
 
 const PROGRAM: BrokerProgram = {
@@ -97,7 +95,7 @@ export class KafkaNode extends SupervisedNode<KafkaProcess> {
   }
 
   validate({ config, advertisedAddress }: Partial<NodeSettings>): void {
-    checkKafkaConfig(config);
+    checkConfig(settingsOf(config), { target: "kafka" });
     if (advertisedAddress !== undefined) parseAdvertised(advertisedAddress);
   }
 
@@ -185,22 +183,6 @@ export class KafkaNode extends SupervisedNode<KafkaProcess> {
     if (this.process === null || this.state !== "running") return null;
     return (await within(timeoutMs, read(this.process.viewer))) ?? null;
   }
-}
-
-/** Throws INVALID_CONFIG for a key that the supervisor sets, or that Kafka would ignore. Kafka checks the rest. */
-export function checkKafkaConfig(config: Config = {}): void {
-  const keys = Object.keys(config);
-  const foreign = keys.find((key) => key.startsWith("holdfast."));
-  const owned = keys.find((key) => OWNED_KEYS.includes(key));
-  if (foreign !== undefined) {
-    const message = `Apache Kafka has no config ${foreign}. Remove it, or use the target holdfast.`;
-    throw new ClusterError("INVALID_CONFIG", message);
-  }
-  if (owned !== undefined) {
-    const message = `The broker config ${owned} is set by the cluster for the target kafka. Remove it.`;
-    throw new ClusterError("INVALID_CONFIG", message);
-  }
-  checkOwnedKeys(config);
 }
 
 /** Throws INVALID_CONFIG. The schema has checked the form `host:port`, so only the port can be wrong. */

@@ -1,63 +1,73 @@
 import { join, resolve } from "node:path";
 import { addressText } from "../../../base/address.ts";
-import { resolveConfig } from "../../../server/config/config.ts";
+import { mapAll } from "../../../base/map-all.ts";
+import { checkSettings, resolveConfig, type Setting } from "../../../server/config/config.ts";
 import { ConfigError } from "../../../server/config/error.ts";
 import { allKeys, type BrokerConfig, specOf } from "../../../server/config/keys.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { Config } from "../../control/api/types.ts";
+import type { ClusterSpec, Config } from "../../control/api/types.ts";
 import { brokerCountOf, defaultConfigOf } from "./default-config.ts";
 import type { ClusterLayout, NodeLayout } from "./layout.ts";
 import { LOOPBACK } from "./ports.ts";
 import type { NodeSettings } from "./node.ts";
 
-/** The configs that the supervisor sets, each with what to use instead. */
-const OWNED_KEYS: ReadonlyMap<string, string> = new Map([
-  ["node.id", "Use the option nodes"],
-  ["broker.id", "Use the option nodes"],
-  ["process.roles", "Use the option nodes"],
-  ["controller.quorum.voters", "Use the option nodes"],
-  ["controller.quorum.bootstrap.servers", "Use the option nodes"],
-  ["listeners", "Use the options host and basePort"],
-  ["controller.listener.names", "Use the options host and basePort"],
-  ["listener.security.protocol.map", "Use the option security"],
-  ["holdfast.peer.listener", "Use the option basePort"],
-  ["holdfast.admin.address", "Use the options host and basePort"],
-  ["advertised.listeners", "Use the option advertise"],
-  ["holdfast.cluster.id", "It is random, and is kept in the data directory"],
-  ["holdfast.profile", "Use the option profile"],
-  ["holdfast.failure.handling", "Use the option profile"],
-  ["log.dir", "Use the option dataDir"],
-  ["holdfast.disk.faults", "Use injectDiskFault()"],
-  ["holdfast.peer.faults", "Use partitionNetwork()"],
-]);
+/** The configs that the supervisor sets, each with the options of `startCluster()` that decide it, if any. */
+const OWNED_KEYS: readonly { keys: string[]; options?: (keyof ClusterSpec)[] }[] = [
+  { keys: ["node.id", "broker.id", "process.roles", "controller.listener.names"] },
+  { keys: ["controller.quorum.voters", "controller.quorum.bootstrap.servers"] },
+  { keys: ["holdfast.cluster.id", "holdfast.disk.faults", "holdfast.peer.faults"] },
+  { keys: ["listeners", "holdfast.admin.address"], options: ["host", "basePort"] },
+  { keys: ["holdfast.peer.listener"], options: ["basePort"] },
+  { keys: ["listener.security.protocol.map"], options: ["security"] },
+  { keys: ["advertised.listeners"], options: ["advertise"] },
+  { keys: ["holdfast.profile", "holdfast.failure.handling"], options: ["profile"] },
+  { keys: ["log.dir", "log.dirs", "metadata.log.dir"], options: ["dataDir"] },
+];
 
 /** A config reaches its node as a command-line argument, which Linux limits to 128 KiB. */
 const MAX_VALUE_BYTES = 100_000;
 
-/** The configs that name directories. Two nodes cannot share a value. */
-const DIRECTORY_KEYS: readonly string[] = ["log.dirs", "metadata.log.dir"];
-
-/** Like `checkOwnedKeys`, and rejects the keys that a broker does not know, which it would only warn about. */
-export function checkConfigKeys(config: Config = {}, options = { allowsDirectories: false }): void {
-  checkOwnedKeys(config, options);
-  const unknown = Object.keys(config).find((key) => specOf(key) === undefined);
-  if (unknown !== undefined) throw unknownKeyError(unknown);
+interface CheckOptions extends Pick<ClusterSpec, "target"> {
+  /** Whether the configs are those of one Holdfast node, which may choose its directories. Two nodes cannot share one. */
+  readonly allowsDirectories?: boolean;
+  /** The interface that the user has called, in whose terms a remedy is written. Default: `"api"`. */
+  readonly caller?: "api" | "cli";
 }
 
-/** Rejects the keys that the supervisor sets. Directories are allowed only in the options of one node. */
-export function checkOwnedKeys(config: Config, { allowsDirectories = false } = {}): void {
-  for (const key of Object.keys(config)) {
-    const remedy =
-      DIRECTORY_KEYS.includes(key) && !allowsDirectories
-        ? "Use the option dataDir, or the config of one node in the option nodes"
-        : OWNED_KEYS.get(key);
-    if (remedy !== undefined) {
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        `The broker config ${key} is set by the cluster. ${remedy}.`,
-      );
-    }
+/** Returns configs as entries that errors attribute to `where`. */
+export function settingsOf(config: Config = {}, where = "config"): Setting[] {
+  return Object.entries(config).map(([key, value]) => ({ key, value: `${value}`.trim(), where }));
+}
+
+/** Throws one INVALID_CONFIG that names every entry that a cluster cannot take. Apache Kafka checks values itself. */
+export function checkConfig(settings: readonly Setting[], options: CheckOptions = {}): void {
+  const check = options.target === "kafka" ? mapAll : checkSettings;
+  asClusterError(() => check(settings, (setting) => checkKey(setting, options)));
+}
+
+/** Rejects a key that the supervisor sets, or that the target would ignore. */
+function checkKey(setting: Setting, { target, allowsDirectories, caller }: CheckOptions): void {
+  const { key, where } = setting;
+  const isKafka = target === "kafka";
+  if (allowsDirectories === true && ["log.dirs", "metadata.log.dir"].includes(key)) return;
+  if (isKafka && key.startsWith("holdfast."))
+    throw new ConfigError(`Apache Kafka has no config ${key} (${where}). Remove it.`);
+  const owned = OWNED_KEYS.find(({ keys }) => keys.includes(key));
+  if (owned !== undefined || namesForeignListener(setting, isKafka)) {
+    const terms = owned?.options?.map((name) =>
+      caller === "cli" ? `--${name.replace(/[A-Z]/, "-$&").toLowerCase()}` : `the option ${name}`,
+    );
+    const remedy = terms === undefined ? "" : `, and use ${terms.join(" and ")} if needed`;
+    throw new ConfigError(`${key} (${where}) is set by the cluster. Remove it${remedy}.`);
   }
+  if (!isKafka && specOf(key) === undefined) throw unknownKeyError(setting);
+}
+
+/** Holdfast's only listener is named after its protocol. On Kafka, the supervisor adds one for replication. */
+function namesForeignListener({ key, value }: Setting, isKafka: boolean): boolean {
+  return (
+    key === "inter.broker.listener.name" && (isKafka || !/^(SASL_)?(PLAINTEXT|SSL)?$/i.test(value))
+  );
 }
 
 /** Returns the configs to pass on a node's command line. Throws INVALID_CONFIG. */
@@ -80,25 +90,25 @@ export function overridesOf(
 
 /** Validates a node's configs as the broker would. Throws INVALID_CONFIG with the broker's reason. */
 export function resolveOverrides(nodeId: number, overrides: Config): BrokerConfig {
-  const settings = Object.entries(overrides).map(([key, value]) => ({
-    key,
-    value: String(value).trim(),
-    where: `node ${nodeId}`,
-  }));
+  const settings = settingsOf(overrides, `node ${nodeId}`);
   const unfit = settings.find(
     ({ value }) => value.includes("\0") || Buffer.byteLength(value) > MAX_VALUE_BYTES,
   );
   if (unfit !== undefined) {
-    throw new ClusterError(
-      "INVALID_CONFIG",
-      `Invalid broker config: ${unfit.key} must have at most ${MAX_VALUE_BYTES} bytes and no NUL character`,
-    );
+    const message = `Invalid broker config: ${unfit.key} must have at most ${MAX_VALUE_BYTES} bytes and no NUL character`;
+    throw new ClusterError("INVALID_CONFIG", message);
   }
+  return asClusterError(() => resolveConfig(settings).config);
+}
+
+/** Calls a reader of broker configs, and turns its ConfigError into INVALID_CONFIG. */
+export function asClusterError<T>(read: () => T): T {
   try {
-    return resolveConfig(settings).config;
+    return read();
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    throw new ClusterError("INVALID_CONFIG", `Invalid broker config: ${error.message}`);
+    const separator = error.message.includes("\n") ? "\n" : " ";
+    throw new ClusterError("INVALID_CONFIG", `Invalid broker config:${separator}${error.message}`);
   }
 }
 
@@ -133,12 +143,10 @@ function securityConfigOf(
 ): Config {
   if (security === null) return {};
   const own = security.publicConfig(roles.includes("broker") ? id : null);
-  const taken = Object.keys({ ...own, ...security.secretConfig }).find((key) => key in config);
-  if (taken === undefined) return own;
-  throw new ClusterError(
-    "INVALID_CONFIG",
-    `The broker config ${taken} is set by the cluster. Use the option security.`,
-  );
+  const taken = Object.keys({ ...own, ...security.secretConfig }).filter((key) => key in config);
+  if (taken.length === 0) return own;
+  const message = `A cluster with TLS or SASL sets these broker configs itself: ${taken.join(", ")}. Remove them.`;
+  throw new ClusterError("INVALID_CONFIG", message);
 }
 
 function addressesOf(
@@ -169,20 +177,17 @@ function addressesOf(
   };
 }
 
-function unknownKeyError(key: string): ClusterError {
+function unknownKeyError({ key, value, where }: Setting): ConfigError {
+  // Without its backslashes, each line of a PEM private key is parsed as the name of a config.
+  if (!key.includes(".") && /^=*$/.test(value))
+    return new ConfigError(`${where} has no value. To continue a line, end it with a backslash.`);
   const words = key.split(".");
-  const scored = [...allKeys()].map(([known]) => ({
-    known,
-    score: known.split(".").filter((word) => words.includes(word)).length,
-  }));
-  const similar = scored
-    .filter(({ score }) => score >= words.length / 2)
-    .sort((a, b) => b.score - a.score || a.known.length - b.known.length)
-    .slice(0, 3)
-    .map(({ known }) => known);
+  const scoreOf = (known: string) => known.split(".").filter((word) => words.includes(word)).length;
+  const similar = Array.from(allKeys(), ([known]) => known)
+    .filter((known) => scoreOf(known) >= words.length / 2)
+    .sort((a, b) => scoreOf(b) - scoreOf(a) || a.length - b.length)
+    .slice(0, 3);
   const hint = similar.length === 0 ? "" : ` Similar configs: ${similar.join(", ")}.`;
-  return new ClusterError(
-    "INVALID_CONFIG",
-    `Unknown broker config ${JSON.stringify(key)}.${hint} Run "holdfast broker --help-config" to list all.`,
-  );
+  const help = 'Run "holdfast broker --help-config" to list all.';
+  return new ConfigError(`Unknown broker config ${JSON.stringify(key)} (${where}).${hint} ${help}`);
 }

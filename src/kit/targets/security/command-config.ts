@@ -1,5 +1,6 @@
 // Reads the properties file of a Java client, as Kafka's tools do for `--command-config`.
 import { existsSync } from "node:fs";
+import { mapAll } from "../../../base/map-all.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { SASL_MECHANISMS } from "../../control/api/security-names.ts";
 import type { SaslLogin } from "../../../client/sasl.ts";
@@ -21,6 +22,13 @@ const PLUGIN_REMEDIES = {
   "sasl.client.callback.handler.class": "Put the credentials into sasl.jaas.config.",
   "sasl.login.callback.handler.class": "Put the credentials into sasl.jaas.config.",
 };
+/** librdkafka's security configs, each with the Java configs of which one takes its place. */
+const JAVA_KEYS: readonly (readonly [librdkafka: RegExp, ...java: string[]])[] = [
+  [/^sasl\.mechanisms$/, "sasl.mechanism"],
+  [/^sasl\.(username|password|oauthbearer\.client\.(id|secret))$/, "sasl.jaas.config"],
+  [/^ssl\.ca\.(location|pem)$/, "ssl.truststore.location", "ssl.truststore.certificates"],
+  [/^ssl\.(certificate|key)\.(location|pem)$/, "ssl.keystore.location", "ssl.keystore.key"],
+];
 /** Kafka's own handler for the client credentials grant. Its package changed in Kafka 3.4. */
 const OAUTH_HANDLER = /^org\.apache\.kafka\..*\.OAuthBearerLoginCallbackHandler$/;
 
@@ -31,11 +39,13 @@ export function readCommandConfig(path: string): ConnectionSecurity {
     const protocol = properties.get("security.protocol")?.toUpperCase() ?? "PLAINTEXT";
     if (!PROTOCOLS.includes(protocol))
       throw new ConfigError(`security.protocol must be one of ${PROTOCOLS.join(", ")}.`);
-    checkSupported(properties);
-    return {
-      ...(protocol.endsWith("SSL") && { tls: tlsOf(properties) }),
-      ...(protocol.startsWith("SASL") && { sasl: loginOf(properties) }),
-    };
+    checkFormat(properties, protocol);
+    const readers = [
+      () => checkSupported(properties),
+      () => protocol.endsWith("SSL") && { tls: tlsOf(properties) },
+      () => protocol.startsWith("SASL") && { sasl: loginOf(properties) },
+    ];
+    return Object.assign({}, ...mapAll(readers, (read) => read())) as ConnectionSecurity;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new ClusterError("INVALID_CONFIG", `Invalid --command-config: ${error.message}`);
@@ -48,12 +58,24 @@ function readProperties(path: string): Properties {
   return new Map(readPropertiesFile(path).map(({ key, value }) => [key, value.trim()]));
 }
 
+/** Rejects the configs of librdkafka that `protocol` would use, unless the file has Java's too. */
+function checkFormat(properties: Properties, protocol: string): void {
+  const isUsed = (key: string) => protocol.includes(key.startsWith("ssl.") ? "SSL" : "SASL");
+  const remedies = JAVA_KEYS.flatMap(([pattern, ...javaKeys]) => {
+    const keys = [...properties.keys()].filter((key) => pattern.test(key) && isUsed(key));
+    if (keys.length === 0 || javaKeys.some((key) => properties.has(key))) return [];
+    return `Replace ${keys.join(" and ")} with ${javaKeys.join(" or ")}.`;
+  });
+  const problem = "The file is in librdkafka's format, but Holdfast reads a Java client's.";
+  if (remedies.length > 0) throw new ConfigError([problem, ...remedies].join("\n"));
+}
+
 function checkSupported(properties: Properties): void {
-  for (const [key, remedy] of Object.entries(PLUGIN_REMEDIES)) {
+  mapAll(Object.entries(PLUGIN_REMEDIES), ([key, remedy]) => {
     const value = properties.get(key) ?? "";
-    if (value === "" || OAUTH_HANDLER.test(value)) continue;
+    if (value === "" || OAUTH_HANDLER.test(value)) return;
     throw new ConfigError(`${key} is not supported, because Holdfast runs no Java code. ${remedy}`);
-  }
+  });
 }
 
 function tlsOf(properties: Properties): NonNullable<ConnectionSecurity["tls"]> {

@@ -211,7 +211,8 @@ export function readJsonFile(file: string, remedy: string): unknown {
   } catch (cause) {
     const problem =
       cause instanceof SyntaxError ? `${file} is not valid JSON` : `Cannot read ${file}`;
-    throw invalid(`${problem} (${messageOf(cause)}). ${remedy}`, cause);
+    // V8 quotes the text around an unexpected token, which may be a password.
+    throw invalid(`${problem} (${messageOf(cause).replace(/, (\.{3})?".*/s, "")}). ${remedy}`);
   }
 }
 

@@ -430,6 +430,7 @@ function readJsonObject(path: string): object {
   } catch (error) {
     // The message of a syntax error quotes the file, which may hold passwords.
     if (!(error instanceof SyntaxError)) fail(`Cannot read it (${String(error)}).`);
+    fail(`It is not valid JSON${/ \(line \d+ column \d+\)$/.exec(error.message)?.[0] ?? ""}.`);
   }
   if (typeof value === "object" && value !== null) return value;
   return fail('Expected a file with a JSON object, such as {"tls": true}.');

@@ -7,6 +7,7 @@ const SCRAM = {
   "sasl.mechanism": "SCRAM-SHA-512",
   "sasl.jaas.config": 'Module required username="alice" password="hunter22";',
 };
+const LIBRDKAFKA_LOGIN = { "sasl.username": "bob", "sasl.password": "hunter22" };
 
 test("the result survives JSON, as which it reaches the audit's process", () => {
   const path = propertiesFile({ ...SCRAM, "ssl.endpoint.identification.algorithm": "" });
@@ -30,4 +31,50 @@ test("names a file that does not exist", () => {
   expect(() => readCommandConfig("missing.properties")).toThrow(
     "missing.properties does not exist. Pass a Java client's",
   );
+});
+
+test("names all problems of a file in one error", () => {
+  const path = propertiesFile({
+    ...SCRAM,
+    "config.providers": "file",
+    "sasl.login.class": "com.example.Login",
+    "ssl.truststore.location": "missing.p12",
+    "sasl.mechanism": "GSSAPI",
+  });
+  expect(() => readCommandConfig(path)).toThrow(
+    /config.providers.*\nsasl.login.class.*\n.*missing.p12.*\nsasl.mechanism/,
+  );
+});
+
+test.for([
+  [
+    { "security.protocol": "sasl_ssl", "sasl.mechanisms": "PLAIN", ...LIBRDKAFKA_LOGIN },
+    [
+      "Replace sasl.mechanisms with sasl.mechanism.",
+      "Replace sasl.username and sasl.password with sasl.jaas.config.",
+    ],
+  ],
+  [
+    { "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", ...LIBRDKAFKA_LOGIN },
+    ["Replace sasl.username and sasl.password with sasl.jaas.config."],
+  ],
+  [
+    { "security.protocol": "SSL", "ssl.ca.location": "ca.pem", "ssl.key.pem": "hunter22" },
+    [
+      "Replace ssl.ca.location with ssl.truststore.location or ssl.truststore.certificates.",
+      "Replace ssl.key.pem with ssl.keystore.location or ssl.keystore.key.",
+    ],
+  ],
+] as const)("names the Java configs for librdkafka's %j", ([properties, remedies]) => {
+  const problem =
+    "Invalid --command-config: The file is in librdkafka's format, but Holdfast reads a Java client's.";
+  expect(() => readCommandConfig(propertiesFile(properties))).toThrow(
+    expect.objectContaining({ message: [problem, ...remedies].join("\n") }),
+  );
+});
+
+test("ignores librdkafka's configs beside Java's, and those that the protocol does not use", () => {
+  const unused = { "security.protocol": "SASL_PLAINTEXT", "ssl.ca.location": "ca.pem" };
+  const path = propertiesFile({ ...SCRAM, ...LIBRDKAFKA_LOGIN, ...unused });
+  expect(readCommandConfig(path).sasl).toMatchObject({ username: "alice" });
 });
