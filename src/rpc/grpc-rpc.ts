@@ -28,6 +28,7 @@ import {
   type RpcWindow,
   OPEN_TIMED_OUT,
 } from "../base/rpc.ts";
+import { closeAbandonedAttempts } from "./grpc-attempt.ts";
 import { COMMON_OPTIONS, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
 import { GrpcListener } from "./grpc-listener.ts";
 import { LOOKUP_SCHEME, ON_RESOLVED } from "./grpc-resolver.ts";
@@ -154,7 +155,8 @@ export class GrpcRpc implements Rpc {
       [ON_RESOLVED]: onResolved,
     };
     const tls = this.#tls;
-    if (tls === null) return new Client(target, credentials.createInsecure(), options);
+    if (tls === null)
+      return new Client(target, closeAbandonedAttempts(credentials.createInsecure()), options);
     const ssl = credentials.createSsl(
       Buffer.from(tls.authorities),
       Buffer.from(tls.privateKey),
@@ -164,7 +166,8 @@ export class GrpcRpc implements Rpc {
     // grpc-js would send an IP address as the TLS server name, which RFC 6066 forbids and Node has
     // deprecated. Send a placeholder instead; the certificate is checked against `host` either way.
     const serverName = isIP(host) === 0 ? host : "holdfast.invalid";
-    return new Client(target, ssl, { ...options, "grpc.ssl_target_name_override": serverName });
+    const named = { ...options, "grpc.ssl_target_name_override": serverName };
+    return new Client(target, closeAbandonedAttempts(ssl), named);
   }
 }
 
