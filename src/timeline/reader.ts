@@ -2,7 +2,7 @@ import type { Frame } from "../intercept/ledger/frames.ts";
 import type { StoredEvent } from "../intercept/ledger/host.ts";
 import type { MetadataChange } from "../intercept/ledger/metadata-changes.ts";
 import { type ClusterEvent, ClusterState, type RecordedProcess } from "./cluster-events.ts";
-import type { EventOrigin, LedgerEvent, ProduceResultEvent } from "./events.ts";
+import type { EventOrigin, LedgerEvent, ProduceResultEvent } from "../intercept/ledger/events.ts";
 import {
   damaged,
   type FileExtent,

@@ -1,5 +1,5 @@
 import type { TopicDurability } from "../intercept/ledger/metadata-changes.ts";
-import type { LedgerEvent } from "./events.ts";
+import type { LedgerEvent } from "../intercept/ledger/events.ts";
 import type { RunEvent } from "./run-events.ts";
 
 export type { TopicDurability };

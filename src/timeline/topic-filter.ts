@@ -1,4 +1,4 @@
-import type { LedgerEvent, PartitionRef } from "./events.ts";
+import type { LedgerEvent, PartitionRef } from "../intercept/ledger/events.ts";
 import type { AuditSource } from "./source.ts";
 
 const NO_BATCH = Buffer.alloc(0);

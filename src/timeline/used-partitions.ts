@@ -1,5 +1,5 @@
 import { isInternalTopic } from "../protocol/topic-names.ts";
-import type { LedgerEvent, PartitionRef, ProduceResultEvent } from "./events.ts";
+import type { LedgerEvent, PartitionRef, ProduceResultEvent } from "../intercept/ledger/events.ts";
 import type { RecordedTopic } from "./source.ts";
 
 /** A partition that a client has used through the proxy. */

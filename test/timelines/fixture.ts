@@ -3,7 +3,7 @@ import { statSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 import type { AuditOptions, Verdict } from "../../src/audit/checks/results/types.ts";
 import type { AuditReport } from "../../src/audit/report/model/types.ts";
-import type { LedgerEvent } from "../../src/timeline/events.ts";
+import type { LedgerEvent } from "../../src/intercept/ledger/events.ts";
 import { TIMELINE_VERSION } from "../../src/timeline/files.ts";
 import type { RunEvent } from "../../src/timeline/run-events.ts";
 import type { SavedTimeline } from "../../src/timeline/saved.ts";

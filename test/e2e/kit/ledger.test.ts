@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import type { LedgerEvent } from "../../../src/timeline/events.ts";
+import type { LedgerEvent } from "../../../src/intercept/ledger/events.ts";
 import { TimelineReader } from "../../../src/timeline/reader.ts";
 import { send, sendOnce } from "./kafkajs.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { ClusterWriter } from "../../../src/timeline/cluster-writer.ts";
-import type { LedgerEvent } from "../../../src/timeline/events.ts";
+import type { LedgerEvent } from "../../../src/intercept/ledger/events.ts";
 import { TimelineFiles } from "../../../src/timeline/files.ts";
 import { TimelineReader } from "../../../src/timeline/reader.ts";
 import { endTimeline } from "../../../src/timeline/saved.ts";

@@ -1,4 +1,4 @@
-import type { ApiVersionsEvent } from "../../../timeline/events.ts";
+import type { ApiVersionsEvent } from "../../../intercept/ledger/events.ts";
 import type { Library } from "../results/cause.ts";
 import type { ClientUse } from "../results/types.ts";
 

@@ -8,7 +8,7 @@ import type {
   OffsetCommitEvent,
   OffsetFetchEvent,
   TransactionalProducer,
-} from "../../../timeline/events.ts";
+} from "../../../intercept/ledger/events.ts";
 import type { OffsetRange } from "../results/types.ts";
 import type { Clients } from "./clients.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";

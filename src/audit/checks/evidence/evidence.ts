@@ -7,7 +7,7 @@ import type {
   OffsetFetchEvent,
   UnsafeTopic,
   UnsafeTopicsEvent,
-} from "../../../timeline/events.ts";
+} from "../../../intercept/ledger/events.ts";
 import type { AuditSource } from "../../../timeline/source.ts";
 import { Activity } from "./activity.ts";
 import { Clients } from "./clients.ts";

@@ -1,4 +1,4 @@
-import type { FetchEvent, LedgerEvent } from "../../../timeline/events.ts";
+import type { FetchEvent, LedgerEvent } from "../../../intercept/ledger/events.ts";
 import type { OffsetRange } from "../results/types.ts";
 import { hasVanished } from "./consumers.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";

@@ -10,7 +10,7 @@ import type {
   ProducedPartition,
   ProduceEvent,
   ProduceResultEvent,
-} from "../../../timeline/events.ts";
+} from "../../../intercept/ledger/events.ts";
 import type { AuditSource } from "../../../timeline/source.ts";
 import { type IdentifiedBatch, identifyRecords } from "./identity.ts";
 

@@ -1,5 +1,5 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
-import type { EndTransactionEvent, InitProducerIdEvent } from "../../../timeline/events.ts";
+import type { EndTransactionEvent, InitProducerIdEvent } from "../../../intercept/ledger/events.ts";
 import type { Send } from "./sends.ts";
 
 /** A write within a transaction: a batch of records, or an offset commit. */

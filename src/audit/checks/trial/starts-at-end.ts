@@ -1,5 +1,5 @@
 // Recognizes auto.offset.reset=latest from a consumer's first requests, long before a step makes it skip records.
-import type { LedgerEvent, PartitionRef } from "../../../timeline/events.ts";
+import type { LedgerEvent, PartitionRef } from "../../../intercept/ledger/events.ts";
 import type { Fix } from "../results/cause.ts";
 import { Clients } from "../evidence/clients.ts";
 

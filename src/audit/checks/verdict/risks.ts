@@ -1,6 +1,6 @@
 // Finds the risks: the ways to lose records that the evidence shows, whether or not any were lost.
 import { CONSOLE_CLIENT_ID } from "../../../intercept/call.ts";
-import type { UnsafeTopic } from "../../../timeline/events.ts";
+import type { UnsafeTopic } from "../../../intercept/ledger/events.ts";
 import type { AuditSource } from "../../../timeline/source.ts";
 import {
   exposuresOf,

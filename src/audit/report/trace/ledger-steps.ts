@@ -15,7 +15,7 @@ import type {
   ListOffsetsEvent,
   OffsetCommitEvent,
   PartitionRef,
-} from "../../../timeline/events.ts";
+} from "../../../intercept/ledger/events.ts";
 
 /** The max number of fetches, lookups and commits that a trace shows for one offset. */
 const MAX_STEPS_PER_OFFSET = 8;

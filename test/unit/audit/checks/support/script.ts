@@ -3,7 +3,11 @@ import type { AuditOptions, AuditRequest } from "../../../../../src/audit/checks
 import type { RunEvent } from "../../../../../src/timeline/run-events.ts";
 import { auditCluster } from "../../../../../src/audit/report/audit.ts";
 import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
-import type { EventOrigin, LedgerEvent, PartitionRef } from "../../../../../src/timeline/events.ts";
+import type {
+  EventOrigin,
+  LedgerEvent,
+  PartitionRef,
+} from "../../../../../src/intercept/ledger/events.ts";
 import type {
   AuditSource,
   FinalBatch,

@@ -5,7 +5,7 @@ import type { RunReport } from "../../../../../src/audit/report/model/reporter.t
 import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import { formatSummary } from "../../../../../src/audit/report/summary/summary.ts";
 import { CONSOLE_CLIENT_ID } from "../../../../../src/intercept/call.ts";
-import type { UnsafeTopic } from "../../../../../src/timeline/events.ts";
+import type { UnsafeTopic } from "../../../../../src/intercept/ledger/events.ts";
 import { FEED_CLIENT_ID } from "../../../../../src/timeline/run-events.ts";
 import { PipelineRun } from "../support/pipeline-run.ts";
 import { Script } from "../support/script.ts";
