@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync } from "node:fs";
+import { partitionPoint } from "../base/binary-search.ts";
 import {
   decodeFrame,
   type Frame,
@@ -6,8 +7,9 @@ import {
   frameSizeBytes,
 } from "../intercept/ledger/frames.ts";
 
-/** The size of a read, unless a frame is larger. */
-const CHUNK_BYTES = 256 * 1024;
+/** The size of a read, unless a frame is larger. The first read after skipped frames is small, as more skips may follow. */
+export const CHUNK_BYTES = 256 * 1024;
+const SMALL_CHUNK_BYTES = 4 * 1024;
 
 /** A file of frames, and what is known about its size. */
 export interface FrameFile {
@@ -18,6 +20,8 @@ export interface FrameFile {
   readonly minBytes: number;
   /** Whether `minBytes` may end inside a frame, because a signal may have interrupted a write. */
   readonly mayBeTorn: boolean;
+  /** Ascending. Up to the last of these positions, only the first frame and the frames at them are read. */
+  readonly positions?: readonly number[] | undefined;
 }
 
 /**
@@ -33,31 +37,28 @@ export function* readFrames(
 }
 
 function* readValidFrames(file: FrameFile): Generator<Frame, string | null> {
-  const { path, sizeBytes, minBytes, mayBeTorn } = file;
-  const reader = new ChunkReader(path, sizeBytes);
+  const { path, sizeBytes, minBytes, mayBeTorn, positions = [] } = file;
+  using reader = new ChunkReader(path, sizeBytes);
   try {
     let position = 0;
     for (;;) {
-      const header = reader.read(position, FRAME_HEADER_BYTES);
-      const frameBytes = header && frameSizeBytes(header);
-      const bytes = typeof frameBytes === "number" ? reader.read(position, frameBytes) : frameBytes;
+      const bytes = reader.readFrame(position);
       if (bytes === null) break;
       const frame = bytes === "corrupt" ? bytes : decodeFrame(bytes);
-      if (frame === "corrupt") return `is corrupt at byte ${position}`;
-      position += bytes.length;
+      if (bytes === "corrupt" || frame === "corrupt") return `is corrupt at byte ${position}`;
+      position =
+        positions[partitionPoint(positions, (each) => each <= position)] ?? position + bytes.length;
       yield frame;
     }
     const isTruncated = (mayBeTorn ? sizeBytes : position) < minBytes;
     return isTruncated ? `is truncated after ${position} of ${minBytes} bytes` : null;
   } catch (error) {
     return `cannot be read (${error instanceof Error ? error.message : String(error)})`;
-  } finally {
-    reader.close();
   }
 }
 
 /** Reads a file from start to end in large chunks. A chunk is never reused. */
-class ChunkReader {
+export class ChunkReader {
   readonly #path: string;
   readonly #sizeBytes: number;
   #descriptor: number | null = null;
@@ -69,17 +70,25 @@ class ChunkReader {
     this.#sizeBytes = sizeBytes;
   }
 
+  readFrame(position: number): Buffer | "corrupt" | null {
+    const header = this.read(position, FRAME_HEADER_BYTES);
+    const frameBytes = header && frameSizeBytes(header);
+    return typeof frameBytes === "number" ? this.read(position, frameBytes) : frameBytes;
+  }
+
   /** Returns null if the range extends beyond the size of the file. */
   read(position: number, byteCount: number): Buffer | null {
     if (position + byteCount > this.#sizeBytes) return null;
-    if (position + byteCount > this.#chunkPosition + this.#chunk.length) {
-      this.#load(position, Math.min(Math.max(byteCount, CHUNK_BYTES), this.#sizeBytes - position));
+    const chunkEnd = this.#chunkPosition + this.#chunk.length;
+    if (position + byteCount > chunkEnd) {
+      const chunkBytes = position > chunkEnd ? SMALL_CHUNK_BYTES : CHUNK_BYTES;
+      this.#load(position, Math.min(Math.max(byteCount, chunkBytes), this.#sizeBytes - position));
     }
     const start = position - this.#chunkPosition;
     return this.#chunk.subarray(start, start + byteCount);
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     if (this.#descriptor !== null) closeSync(this.#descriptor);
   }
 

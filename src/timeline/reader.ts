@@ -26,6 +26,8 @@ export interface TimelineRange {
   readonly sizes?: Readonly<Record<string, number>> | undefined;
   /** Whether to leave out the events of the run, because it is still going on. */
   readonly omitsRun?: boolean | undefined;
+  /** Selects the events to read from a broker's file, as `LedgerIndex` does. Default: all. */
+  readonly select?: ((path: string, sizeBytes: number) => readonly number[]) | undefined;
 }
 
 /**
@@ -42,8 +44,10 @@ export class TimelineReader {
   readonly #measured = new Map<string, Omit<FileExtent, "sizeBytes">>();
   /** The first problem with the ledger of each process, by its id. Later ones mostly have the same cause. */
   readonly #problems = new Map<number, string>();
+  readonly #select: TimelineRange["select"];
 
-  constructor({ directory, endMs, sizes, omitsRun }: TimelineRange) {
+  constructor({ directory, endMs, sizes, omitsRun, select }: TimelineRange) {
+    this.#select = select;
     this.files = TimelineFiles.open(directory);
     this.endMs = endMs;
     // The supervisor's file is measured first, so that it knows of no size that another file has yet to reach.
@@ -95,12 +99,14 @@ export class TimelineReader {
   /** Yields the frames of a file, as `TimelineFiles.read` does. */
   frames(name: string, onDamage?: (problem: string) => void): Generator<Frame> {
     const wantedBytes = this.sizes[name] ?? 0;
-    const sizeBytes = Math.min(wantedBytes, sizeOf(this.files.pathOf(name)));
+    const path = this.files.pathOf(name);
+    const sizeBytes = Math.min(wantedBytes, sizeOf(path));
     // The size of a file that is being written may end inside a frame.
     const seen = { minBytes: wantedBytes, mayBeTorn: true };
     const measured = this.#measured.get(name) ?? seen;
     const extent = measured.minBytes >= seen.minBytes ? measured : seen;
-    return this.files.read(name, { sizeBytes, ...extent }, onDamage);
+    const positions = name.endsWith(".events") ? this.#select?.(path, sizeBytes) : [];
+    return this.files.read(name, { sizeBytes, ...extent, positions }, onDamage);
   }
 
   metadata(): MetadataHistory {

@@ -56,10 +56,15 @@ export function frameSizeBytes(header: Buffer): number | "corrupt" {
   return isValid ? sizeBytes : "corrupt";
 }
 
+/** Returns the JSON text of exactly one frame, or null if the frame is corrupt. */
+export function jsonOfFrame(frame: Buffer): string | null {
+  if (crc32c(frame, JSON_SIZE_AT) !== frame.readUInt32BE(CRC_AT)) return null;
+  return frame.subarray(FRAME_HEADER_BYTES).toString("utf8", 0, frame.readUInt32BE(JSON_SIZE_AT));
+}
+
 /** Decodes exactly one frame. The payload shares its memory. */
 export function decodeFrame(frame: Buffer): Frame | "corrupt" {
-  if (crc32c(frame, JSON_SIZE_AT) !== frame.readUInt32BE(CRC_AT)) return "corrupt";
-  const payloadAt = FRAME_HEADER_BYTES + frame.readUInt32BE(JSON_SIZE_AT);
-  const value: unknown = JSON.parse(frame.toString("utf8", FRAME_HEADER_BYTES, payloadAt));
-  return { value, payload: frame.subarray(payloadAt) };
+  const json = jsonOfFrame(frame);
+  const payload = frame.subarray(FRAME_HEADER_BYTES + frame.readUInt32BE(JSON_SIZE_AT));
+  return json === null ? "corrupt" : { value: JSON.parse(json), payload };
 }

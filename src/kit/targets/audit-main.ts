@@ -8,6 +8,7 @@ import type { AuditRequest } from "../../audit/checks/results/types.ts";
 import type { EvidenceDestination } from "../../timeline/files.ts";
 import type { AuditReport } from "../../audit/report/model/types.ts";
 import type { AuditJob, FindObstacles } from "../../timeline/job.ts";
+import { LedgerIndex } from "../../timeline/ledger-index.ts";
 import { copyLogs, sourceOf } from "../../timeline/open.ts";
 import { TimelineReader } from "../../timeline/reader.ts";
 import { endTimeline } from "../../timeline/saved.ts";
@@ -29,6 +30,7 @@ export interface AuditUpdate extends Pick<AuditJob, "brokers"> {
   readonly obstacles: readonly string[] | null;
 }
 
+const indexes = new Map<string, LedgerIndex>();
 process.on("disconnect", () => process.exit(0));
 // The supervisor ends this process with SIGKILL, so Node would never write the compile cache.
 flushCompileCache();
@@ -46,9 +48,12 @@ async function run({ request, evidence, ...job }: AuditMessage): Promise<AuditOu
     copyJob.brokers = update.brokers;
     return update.obstacles;
   };
-  const copyJob = { topics: request.topics, findObstacles, ...job };
+  const { topics } = request;
+  const select = (path: string, sizeBytes: number): number[] =>
+    topics ? indexes.getOrInsert(path, new LedgerIndex()).positionsOf(path, sizeBytes, topics) : [];
+  const copyJob = { topics, findObstacles, ...job, timeline: { ...job.timeline, select } };
   const copied = await copyLogs(copyJob);
-  const timeline = new TimelineReader(job.timeline);
+  const timeline = new TimelineReader(copyJob.timeline);
   const source = sourceOf(timeline, copied);
   const report = await auditCluster(source, request);
   const copies = { ...copied, logs: source.finalLogs };
