@@ -23,7 +23,7 @@ import { compileFunction } from "node:vm";
 import { build } from "esbuild";
 import { bundleConsole } from "./bundle-console.mjs";
 import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
-import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
+import { FIXTURE_ENTRY, LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
 import {
   BUNDLED_PACKAGES_FILE,
   packageFoldersOf,
@@ -77,6 +77,7 @@ const [consoleFiles, ...bundles] = await Promise.all([
   bundlePrograms((name) => !BROKER_ENTRIES.has(name)),
   bundleForwarder(),
   bundleLibrary(),
+  bundleFixture(),
 ]);
 const bundledPackages = packageFoldersOf([
   ...consoleFiles,
@@ -148,6 +149,18 @@ async function bundleLibrary() {
   return bundle;
 }
 
+/** Builds the fixture, which imports the user's Vitest, and the ES module entry points of the library. */
+function bundleFixture() {
+  return build({
+    ...common,
+    entryPoints: [`src/${FIXTURE_ENTRY}.ts`],
+    outfile: `dist/lib/${FIXTURE_ENTRY}.mjs`,
+    format: "esm",
+    external: ["vitest"],
+    plugins: [{ name: "link-entries", setup: (plugin) => linkEntries(plugin, "mjs") }],
+  });
+}
+
 /**
  * Evaluates a module now, and returns a plugin that replaces it with its exported values, as JSON. The
  * module's imports then stay out of the bundle.
@@ -171,12 +184,12 @@ async function evaluatedModule(path) {
 }
 
 /** Makes an entry point load another entry point's bundle, instead of including a copy of its code. */
-function linkEntries(plugin) {
+function linkEntries(plugin, extension = "cjs") {
   const entries = new Set(LIBRARY_ENTRIES.map((name) => resolve(`src/${name}.ts`)));
   plugin.onResolve({ filter: /^\..*\.ts$/ }, ({ kind, path, resolveDir }) => {
     if (kind === "entry-point") return null;
     const isEntry = entries.has(resolve(resolveDir, path));
-    return isEntry ? { path: path.replace(/ts$/, "cjs"), external: true } : null;
+    return isEntry ? { path: path.replace(/ts$/, extension), external: true } : null;
   });
 }
 

@@ -5,7 +5,7 @@
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
-import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
+import { FIXTURE_ENTRY, LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
 
 // An `import` would first scan the 9 MB of the compiler for its exports.
 const ts = createRequire(import.meta.url)("typescript");
@@ -13,7 +13,8 @@ const ts = createRequire(import.meta.url)("typescript");
 const RELATIVE_IMPORT = /"(\.[^"]*)\.ts"/g;
 
 const sources = new Set(LIBRARY_ENTRIES.map((name) => resolve("src", `${name}.ts`)));
-const program = createProgram([...sources]);
+const fixture = resolve("src", `${FIXTURE_ENTRY}.ts`);
+const program = createProgram([...sources, fixture]);
 
 // A Set's iterator also visits the files that the loop adds.
 for (const source of sources) {
@@ -32,6 +33,12 @@ for (const source of sources) {
 }
 
 for (const { name, text } of MODULE_WRAPPERS) writeFileSync(`dist/lib/${name}.d.mts`, text);
+
+// The compiler drops the import of the matcher, which gives `expect` its type.
+writeFileSync(
+  `dist/lib/${FIXTURE_ENTRY}.d.mts`,
+  `import "./matchers.mjs";\n${declarationsOf(fixture).replaceAll(RELATIVE_IMPORT, '"$1.mjs"')}`,
+);
 
 // In a .d.cts file, `declare module "vitest"` extends Vitest's CommonJS types, which an ES module never loads.
 appendFileSync(

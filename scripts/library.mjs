@@ -11,6 +11,9 @@ export const LIBRARY_ENTRIES = [
   "runners/vitest",
 ];
 
+/** The entry point that is only an ES module, as Vitest is: it becomes dist/lib/NAME.mjs. */
+export const FIXTURE_ENTRY = "runners/test";
+
 /** The modules that src/index.ts imports lazily, each with the NAME of its bundle dist/bin/NAME.js. */
 export const LAZY_MODULES = new Map([
   [resolve("src/client/cluster-observer.ts"), "cluster-observer"],

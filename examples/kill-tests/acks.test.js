@@ -1,10 +1,12 @@
-import { expect, test } from "vitest";
-import { connectProducer, startTestCluster, TWO_BROKERS, valuesIn } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer } from "./helpers.js";
 
-test("only acks=all waits until the follower has the record", async () => {
-  const cluster = await startTestCluster({ nodes: TWO_BROKERS });
+const broker = { roles: ["broker"] };
+test.override({ clusterOptions: { nodes: [broker, broker, { roles: ["controller"] }] } });
+
+test("only acks=all waits until the follower has the record", async ({ cluster }) => {
   await cluster.createTopic("orders", { replicas: [1, 2] }); // Node 1 leads.
-  const producer = await connectProducer(cluster, { retry: { retries: 0 } });
+  await using producer = await connectProducer(cluster, { retry: { retries: 0 } });
   const send = (value, options) =>
     producer.send({ topic: "orders", messages: [{ value }], ...options });
   await send("replicated", { acks: -1 });
@@ -15,5 +17,5 @@ test("only acks=all waits until the follower has the record", async () => {
   await expect(send("never acknowledged", { acks: -1, timeout: 100 })).rejects.toThrow("timed out");
   await cluster.node(1).kill();
 
-  expect(await valuesIn(cluster, "orders")).toEqual(["replicated"]);
+  expect(await cluster.readTopic("orders")).toMatchObject([{ value: "replicated" }]);
 });

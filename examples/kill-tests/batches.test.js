@@ -1,5 +1,6 @@
-import { expect, test, vi } from "vitest";
-import { connectProducer, startTestCluster } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { vi } from "vitest";
+import { connectProducer } from "./helpers.js";
 
 const inOneSend = (producer, messages) => producer.send({ topic: "orders", messages });
 const inSeparateSends = (producer, messages) =>
@@ -7,13 +8,13 @@ const inSeparateSends = (producer, messages) =>
 const withOwnRetries = (producer, messages) =>
   vi.waitFor(() => inOneSend(producer, messages), { timeout: 60_000 }); // Repeats it after an error.
 
-test.for([
+test.concurrent.for([
   { name: "one send to three partitions", write: inOneSend, loses: true },
   { name: "a send per partition", write: inSeparateSends, loses: false },
   { name: "retries of our own", write: withOwnRetries, retry: { retries: 0 }, loses: false },
-])("$name, loses a record: $loses", async ({ write, retry, loses }) => {
-  const cluster = await startTestCluster({ topics: { orders: { partitions: 3 } } });
-  const producer = await connectProducer(cluster, { retry });
+])("$name, loses a record: $loses", async ({ write, retry, loses }, { cluster }) => {
+  await cluster.createTopic("orders", { partitions: 3 });
+  await using producer = await connectProducer(cluster, { retry });
   const others = [1, 2].map((partition) => ({ partition, value: "another order" }));
   const send = (id) => write(producer, [{ partition: 0, value: id }, ...others]);
   const traffic = cluster.keepSending("orders", send);
@@ -21,7 +22,7 @@ test.for([
 
   // Hold the next request for partition 0, so that it is in flight when its leader is killed.
   const leader = await cluster.leaderOf("orders", 0);
-  const rule = { api: "Produce", node: leader.id, action: "blackhole" };
+  const rule = { api: "Produce", node: leader, action: "blackhole" };
   await (await cluster.injectRequestFault(rule)).waitForHit();
   await cluster.readTopic("orders"); // Waits until the other partitions have replicated their part.
   await leader.kill();

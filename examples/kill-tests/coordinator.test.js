@@ -1,9 +1,9 @@
+import { expect, test } from "holdfast-kafka/test";
 import { Kafka } from "kafkajs";
-import { expect, onTestFinished, test } from "vitest";
-import { connectProducer, startTestCluster, startTraffic } from "./helpers.js";
+import { connectProducer, startTraffic } from "./helpers.js";
 
-test("a consumer gets every order although its coordinator is killed", async () => {
-  const cluster = await startTestCluster({ topics: { orders: {} } });
+test("a consumer outlasts its coordinator", async ({ cluster, onTestFinished }) => {
+  await cluster.createTopic("orders");
   const kafka = new Kafka({ brokers: cluster.brokers });
   const quickRecovery = { retry: { retries: 1 }, sessionTimeout: 6000, maxWaitTimeInMs: 500 };
   const consumer = kafka.consumer({ groupId: "shipping", ...quickRecovery });
@@ -12,7 +12,7 @@ test("a consumer gets every order although its coordinator is killed", async () 
   const coordinator = await cluster.coordinatorOf({ group: "shipping" });
   await consumer.subscribe({ topic: "orders", fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => received.add(String(message.value)) });
-  const producer = await connectProducer(cluster);
+  await using producer = await connectProducer(cluster);
   const traffic = startTraffic(cluster, producer, "orders", { sink: () => received });
   await expect.poll(() => received.size).toBeGreaterThan(20);
 

@@ -1,11 +1,14 @@
-import { expect, test } from "vitest";
-import { connectProducer, startTestCluster, statusOf, TWO_BROKERS } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer } from "./helpers.js";
 
-test("the high watermark stays behind the log end until the follower has the record", async () => {
-  const cluster = await startTestCluster({ nodes: TWO_BROKERS });
+const broker = { roles: ["broker"] };
+test.override({ clusterOptions: { nodes: [broker, broker, { roles: ["controller"] }] } });
+
+test("the high watermark waits until the follower has the record", async ({ cluster }) => {
   await cluster.createTopic("orders", { replicas: [1, 2] });
-  const producer = await connectProducer(cluster);
-  const logs = async () => (await statusOf(cluster, "orders", 0)).logs;
+  await using producer = await connectProducer(cluster);
+  const logs = async () =>
+    (await cluster.status()).partitions.find(({ topic }) => topic === "orders").logs;
   await producer.send({ topic: "orders", acks: -1, messages: [{ value: "committed" }] });
 
   await cluster.partitionNetwork([1], [2]);

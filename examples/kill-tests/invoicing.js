@@ -2,6 +2,7 @@ import { Kafka } from "kafkajs";
 import pg from "pg";
 
 const { KAFKA_BOOTSTRAP_SERVERS, DATABASE_URL } = process.env;
+const table = process.argv[2];
 const db = new pg.Pool({ connectionString: DATABASE_URL });
 db.on("error", console.error); // An idle connection has broken. The pool opens another.
 const brokers = KAFKA_BOOTSTRAP_SERVERS.split(",");
@@ -15,7 +16,7 @@ consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || process.e
 await consumer.subscribe({ topic: "orders", fromBeginning: true });
 await consumer.run({
   async eachMessage({ message }) {
-    const insert = "insert into invoices values ($1) on conflict do nothing";
+    const insert = `insert into ${table} values ($1) on conflict do nothing`;
     await db.query(insert, [String(message.value)]);
   },
 });

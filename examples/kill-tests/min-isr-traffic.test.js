@@ -1,16 +1,18 @@
-import { expect, test } from "vitest";
-import { connectProducer, startTestCluster, TWO_BROKERS } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer } from "./helpers.js";
 
-test("below min ISR, sends fail and nothing acknowledged is lost", async () => {
-  const orders = { replicas: [1, 2], config: { "min.insync.replicas": 2 } };
-  const cluster = await startTestCluster({ nodes: TWO_BROKERS, topics: { orders } });
-  const producer = await connectProducer(cluster, { retry: { retries: 0 } });
+const broker = { roles: ["broker"] };
+test.override({ clusterOptions: { nodes: [broker, broker, { roles: ["controller"] }] } });
+
+test("below min ISR, sends fail and nothing acknowledged is lost", async ({ cluster }) => {
+  await cluster.createTopic("orders", { replicas: [1, 2], config: { "min.insync.replicas": 2 } });
+  await using producer = await connectProducer(cluster, { retry: { retries: 0 } });
   const send = (id) => producer.send({ topic: "orders", timeout: 1000, messages: [{ value: id }] });
   const traffic = cluster.keepSending("orders", send);
   await traffic.waitForAcks(50);
 
   await cluster.node(2).kill();
-  await cluster.waitForIsr("orders", 0, { size: 1 });
+  await cluster.waitForIsr("orders", { size: 1 });
   await traffic.waitForFailures(10);
   await cluster.node(2).start();
   await traffic.waitForAcks(50);

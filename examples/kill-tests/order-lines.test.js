@@ -1,9 +1,9 @@
-import { expect, test } from "vitest";
-import { connectProducer, startTestCluster } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer } from "./helpers.js";
 
-test("every line of an acknowledged order survives kill -9 of a leader", async () => {
-  const cluster = await startTestCluster({ topics: { orders: { partitions: 3 } } });
-  const producer = await connectProducer(cluster, { idempotent: true });
+test("every line of an acknowledged order survives kill -9 of a leader", async ({ cluster }) => {
+  await cluster.createTopic("orders", { partitions: 3 });
+  await using producer = await connectProducer(cluster, { idempotent: true });
   const items = ["tea", "cup", "pot"];
   const sendOrder = (id) => {
     // One key keeps the lines in one partition.

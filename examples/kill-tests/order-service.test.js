@@ -1,12 +1,14 @@
-import { expect, onTestFinished, test } from "vitest";
-import { connectProducer, startTestCluster } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer } from "./helpers.js";
 import { startOrderService } from "./order-service.js";
 
-test("the orders that the service has accepted survive kill -9 of the leader", async () => {
-  // With the default of 9 seconds, kafkajs's default retries would outlast some failovers by luck.
-  const config = { "broker.session.timeout.ms": 15_000 };
-  const cluster = await startTestCluster({ config, topics: { orders: {} } });
-  const service = await startOrderService(await connectProducer(cluster, { idempotent: true }));
+// With the default of 9 seconds, kafkajs's default retries would outlast some failovers by luck.
+test.override({ clusterOptions: { config: { "broker.session.timeout.ms": 15_000 } } });
+
+test("accepted orders survive kill -9 of the leader", async ({ cluster, onTestFinished }) => {
+  await cluster.createTopic("orders");
+  await using producer = await connectProducer(cluster, { idempotent: true });
+  const service = await startOrderService(producer);
   onTestFinished(() => service.close());
   async function order(id) {
     const body = JSON.stringify({ orderId: id, customer: "ada" });

@@ -1,9 +1,9 @@
-import { expect, test } from "vitest";
-import { connectProducer, startTestCluster } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer } from "./helpers.js";
 
-test("the events of an order stay in order although a send is retried", async () => {
-  const cluster = await startTestCluster({ topics: { events: {} } });
-  const producer = await connectProducer(cluster);
+test("the events of an order stay in order although a send is retried", async ({ cluster }) => {
+  await cluster.createTopic("events");
+  await using producer = await connectProducer(cluster);
   const send = (value) => producer.send({ topic: "events", messages: [{ key: "order-1", value }] });
   const events = ["created", "paid", "shipped"];
   const rule = { api: "Produce", action: "error", error: "NOT_LEADER_OR_FOLLOWER", times: 1 };

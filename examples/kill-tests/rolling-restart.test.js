@@ -1,9 +1,9 @@
-import { expect, test } from "vitest";
-import { connectProducer, startTestCluster, startTraffic } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer, startTraffic } from "./helpers.js";
 
-test("a rolling restart loses and duplicates nothing", async () => {
-  const cluster = await startTestCluster({ topics: { orders: {} } });
-  const producer = await connectProducer(cluster, { idempotent: true });
+test("a rolling restart loses and duplicates nothing", async ({ cluster }) => {
+  await cluster.createTopic("orders");
+  await using producer = await connectProducer(cluster, { idempotent: true });
   const traffic = startTraffic(cluster, producer, "orders");
   // Slow the replication, so that a write is in flight when a leader hands over.
   await cluster.degrade({ from: "all", to: "all", latencyMs: 20 });

@@ -1,10 +1,11 @@
-import { expect, test } from "vitest";
-import { connectProducer, startTestCluster } from "./helpers.js";
+import { expect, test } from "holdfast-kafka/test";
+import { connectProducer } from "./helpers.js";
 
-test("committed transactions survive kill -9 of their coordinator", async () => {
-  const cluster = await startTestCluster({ topics: { orders: {} } });
+test("transactions survive kill -9 of their coordinator", async ({ cluster, onTestFinished }) => {
+  await cluster.createTopic("orders");
   const options = { transactionalId: "billing", idempotent: true, maxInFlightRequests: 1 };
   let producer = null;
+  onTestFinished(() => producer?.disconnect());
   const traffic = cluster.keepSending("orders", async (id) => {
     try {
       producer ??= await connectProducer(cluster, options);
@@ -12,6 +13,7 @@ test("committed transactions survive kill -9 of their coordinator", async () => 
       await transaction.send({ topic: "orders", messages: [{ key: id, value: id }] });
       await transaction.commit();
     } catch (error) {
+      await producer?.disconnect();
       producer = null; // The next producer ends the open transaction.
       throw error;
     }
@@ -20,7 +22,7 @@ test("committed transactions survive kill -9 of their coordinator", async () => 
 
   // Hold the next commit, so that it is in flight when the coordinator is killed.
   const coordinator = await cluster.coordinatorOf({ transactionalId: "billing" });
-  const rule = { api: "EndTxn", node: coordinator.id, action: "blackhole" };
+  const rule = { api: "EndTxn", node: coordinator, action: "blackhole" };
   await (await cluster.injectRequestFault(rule)).waitForHit();
   await coordinator.kill();
   await traffic.waitForAcks(10, { timeoutMs: 120_000 });

@@ -83,10 +83,11 @@ export function toHaveNoDataLoss(
 ): MatcherResult | Promise<MatcherResult> {
   const isNegated = this.isNot === true;
   if (isTraffic(received))
-    return tiedToTest(this, resultOfTraffic(received, options ?? {}, isNegated));
+    return tiedToTest(this, received, resultOfTraffic(received, options ?? {}, isNegated));
   if (isAuditable(received))
     return tiedToTest(
       this,
+      received,
       received.audit(options).then((report) => resultOf(report, isNegated)),
     );
   if (!isReport(received)) {

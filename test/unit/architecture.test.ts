@@ -118,7 +118,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|name-calls|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|timeline\/|kit\/(control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|audit\/report\/(formats\/files|html\/page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|name-calls|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|timeline\/|kit\/(control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|audit\/report\/(formats\/files|html\/page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts|runners\/failed-test\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,
@@ -247,20 +247,14 @@ describe("architecture", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("every package that is imported is in `dependencies`, even if the build bundles it", () => {
+  test("every package that is imported is a dependency or a peer, even if the build bundles it", () => {
     const manifest = JSON.parse(readFileSync("package.json", "utf8")) as Record<string, object>;
-    const declared = manifest["dependencies"]!;
+    const declared = { ...manifest["dependencies"], ...manifest["peerDependencies"] };
     const wrong = files.flatMap((file) =>
       file.imports
         .filter((specifier) => !specifier.startsWith(".") && !specifier.startsWith("node:"))
         .map((specifier) => /^(@[^/]+\/[^/]+|[^/]+)/.exec(specifier)![0])
         .filter((name) => !(name in declared))
-        // A type query loads nothing.
-        .filter((name) =>
-          importsOf(file.text.replaceAll("typeof import(", "")).some((each) =>
-            each.startsWith(name),
-          ),
-        )
         .map((name) => `${file.path} imports ${name}`),
     );
     expect(wrong).toEqual([]);

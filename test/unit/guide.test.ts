@@ -50,6 +50,7 @@ test("the first test of a consumer is a quick run, in at most twelve lines", () 
   expect(text.trimEnd().split("\n").length).toBeLessThanOrEqual(12);
 });
 
-test("the README shows the first test", () => {
+test("the README shows the first test, in at most 14 lines", () => {
+  expect(read("kill-leader.test.js").trimEnd().split("\n").length).toBeLessThanOrEqual(14);
   expect(filesOn("README.md")["kill-leader.test.js"]).toBe(read("kill-leader.test.js"));
 });

@@ -29,21 +29,16 @@ beforeAll(async () => {
 afterAll(() => project.remove());
 
 test.for([
-  { name: "the durable profile", profile: "durable", target: "holdfast", result: "36 passed" },
-  { name: "the kafka profile", profile: "kafka", target: "holdfast", result: "36 passed" },
-  // The four flush tests and three faults of the leader need a power loss or a disk fault.
-  { name: "Apache Kafka", profile: "kafka", target: "kafka", result: "29 passed | 7 skipped" },
+  { name: "the durable profile", profile: "durable", target: "holdfast", result: "52 passed" },
+  { name: "the kafka profile", profile: "kafka", target: "holdfast", result: "52 passed" },
+  // The four flush tests need a power loss. Three faults of the leader are left out too.
+  { name: "Apache Kafka", profile: "kafka", target: "kafka", result: "45 passed | 4 skipped" },
 ])(
   "the guide's tests pass on $name",
   { timeout: 30 * 60_000 },
   async ({ profile, target, result }) => {
     const folder = await project.copyExample("kill-tests");
-    // The README's test does without helpers.js, which reads the variables.
-    await project.edit(`${folder}/kill-leader.test.js`, {
-      "startCluster({": `startCluster({ profile: "${profile}", target: "${target}",`,
-    });
-
-    // The tests with a database take five minutes, so they run only once, below.
+    // The tests with a database take three minutes, so they run only once, below.
     const args = ["test", "--", "--maxWorkers=1", "--reporter=verbose", "--exclude=invoicing*"];
     const env = { PROFILE: profile, TARGET: target };
     const output = await project.outputOf("npm", args, { folder, env });
@@ -61,8 +56,8 @@ test("the service's test lists lost orders if the producer has too few retries",
 
 test("the test of the configs finds a duplicate if the producer is not idempotent", async () => {
   const folder = await project.copyExample("kill-tests");
-  await project.edit(`${folder}/configs.test.js`, { "producer({ idempotent })": "producer()" });
-  const args = ["test", "--", "configs", "--testNamePattern=idempotent"];
+  await project.edit(`${folder}/configs.test.js`, { "{ idempotent, retry }": "{ retry }" });
+  const args = ["test", "--", "configs", "--testNamePattern=acks -1, 60 retries.*lost-ack"];
   const { stderr } = await project.run("npm", args, { folder, env: { PROFILE: "durable" } });
   expect(stderr).toContain("expected [ 'duplicated' ] to deeply equal []");
 });

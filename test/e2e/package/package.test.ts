@@ -1,6 +1,6 @@
 import { cp, mkdir, mkdtemp, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { startCluster } from "../../../src/index.ts";
 import { ConsoleClient, expectPages, startConsole } from "../../support/console-client.ts";
@@ -54,7 +54,8 @@ describe("the tarball", () => {
   });
 
   test("has correct types for every entry point", async () => {
-    await outputOf("npx", ["attw", project.tarball]);
+    await outputOf("npx", ["attw", project.tarball, "--exclude-entrypoints", "test"]);
+    await outputOf("npx", ["attw", project.tarball, "--profile=esm-only", "--entrypoints", "test"]);
   });
 
   test("is not built from bundles without their types", async () => {
@@ -248,9 +249,18 @@ describe("the library", () => {
 });
 
 describe("the examples", () => {
-  test("the README's kill test passes", async () => {
+  test("the README's kill test passes without another file, and without kafkajs's errors", async () => {
+    const folder = await mkdtemp(join(project.directory, "readme-"));
+    const file = "kill-leader.test.js";
+    await cp(join(installed, "examples/kill-tests", file), join(folder, file));
+    const output = await runTests(basename(folder), "npx", ["--no", "vitest", "run"]);
+    expect(output).toMatch(/Tests +1 passed/);
+    expect(output).not.toContain('"logger":"kafkajs"');
+  });
+
+  test("the guide's test for node:test passes", async () => {
     const folder = await project.copyExample("kill-tests");
-    expect(await runTests(folder, "npm", ["test", "kill-leader"])).toMatch(/Tests +1 passed/);
+    expect(await runTests(folder, "node", ["--test", "node-runner.js"])).toMatch(/pass 1\n/);
   });
 
   test("the README's kill test explains the lost orders with acks=1", async () => {

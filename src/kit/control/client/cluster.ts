@@ -78,6 +78,11 @@ export interface RotateCertificateOptions {
  * @group Classes
  */
 export class Cluster {
+  /**
+   * The hook of the test that has the cluster as its fixture. `toHaveNoDataLoss` must end before that test does.
+   * @internal
+   */
+  onTestFinished: ((hook: () => void) => void) | undefined;
   readonly #nodes: readonly ClusterNode[];
   readonly #connection: Connection;
   readonly #credentials: Credentials;
@@ -303,7 +308,8 @@ export class Cluster {
       diagnose: (name, { durationMs }) =>
         this.#connection.call("diagnoseWrites", { topic: name, durationMs }),
     };
-    return new Traffic(cluster, topic, send, options);
+    const { onTestFinished } = this;
+    return Object.assign(new Traffic(cluster, topic, send, options), { onTestFinished });
   }
 
   /** Moves a partition's leadership without a failure, as a rebalancing tool would. Returns the new leader. */
