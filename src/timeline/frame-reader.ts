@@ -8,7 +8,7 @@ import {
 } from "../intercept/ledger/frames.ts";
 
 /** The size of a read, unless a frame is larger. The first read after skipped frames is small, as more skips may follow. */
-export const CHUNK_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 const SMALL_CHUNK_BYTES = 4 * 1024;
 
 /** A file of frames, and what is known about its size. */

@@ -132,7 +132,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?zlib$/,
     files:
-      /^src\/(protocol\/records\/compression|server\/process\/offload|run\/(application|relays)\/|client\/record-ids|timeline\/ledger-index)/,
+      /^src\/(protocol\/records\/compression|server\/process\/offload|run\/(application|relays)\/|client\/record-ids)/,
   },
   {
     module: /^(node:)?child_process$/,

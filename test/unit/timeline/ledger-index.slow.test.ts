@@ -103,7 +103,7 @@ test("keeps the earlier events that may concern any topic", () => {
 });
 
 test.for<[string, (path: string) => void]>([
-  ["corrupt", (path) => overwrite(path, "a record of other")],
+  ["corrupt", (path) => overwrite(path, "a record of orders")],
   ["truncated", (path) => truncateSync(path, 500)],
   ["missing", (path) => rmSync(path)],
 ])("reports a file that is %s since its events were indexed", ([problem, damage]) => {
