@@ -1,5 +1,8 @@
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { ignore } from "../../../src/base/ignore.ts";
 import { type Cluster, connectCluster, observeCluster, startCluster } from "../../../src/index.ts";
 import { outputOf } from "../../support/programs.ts";
 
@@ -67,6 +70,29 @@ describe("the pending waits reject with CLOSED", () => {
     await observed.close();
     expect(await results).toMatchObject([CLOSED, CLOSED]);
   });
+});
+
+test("a broken connection to the control API does not end a traffic", async () => {
+  const url = new URL((await start()).controlUrl);
+  const port = Number(url.port);
+  let isBreaking = false;
+  const relay = createServer((socket) => {
+    if (isBreaking) socket.resetAndDestroy();
+    else socket.pipe(connect(port, url.hostname).on("error", ignore)).pipe(socket);
+    socket.on("error", ignore);
+  });
+  await once(relay.listen(0, url.hostname), "listening");
+  onTestFinished(() => void relay.close());
+  url.port = String((relay.address() as AddressInfo).port);
+  const cluster = await connectCluster(url.href);
+  await using traffic = cluster.keepSending("orders", acknowledge);
+  await traffic.waitForAcks(1);
+
+  isBreaking = true;
+  await expect(cluster.status()).rejects.toMatchObject({ code: "CLOSED" });
+  isBreaking = false;
+
+  await expect(traffic.waitForAcks(1)).resolves.toBeUndefined();
 });
 
 describe("a node:test file exits, without an unhandled rejection", () => {

@@ -100,12 +100,14 @@ export class HttpConnection implements Connection {
     // An `import` of node:http also loads undici, which would delay each command of the CLI.
     const { request } = process.getBuiltinModule("node:http");
     return new Promise((resolve, reject) => {
-      const fail = (cause: Error): void => {
+      const fail = (cause: NodeJS.ErrnoException): void => {
         const message = `Cannot reach the control API at ${this.#url.origin} (${cause.message}). Check that the cluster is running.`;
         const error = new ClusterError("CLOSED", message, { cause });
+        reject(error);
+        // A connection can also break while the cluster goes on.
+        if (cause.code !== "ECONNREFUSED") return;
         this.closed.abort(error);
         this.closed = new AbortController();
-        reject(error);
       };
       const url = this.#url.origin + this.#url.pathname.replace(/\/$/, "") + path;
       request(url, { method: "POST", headers, agent: false }, (response) => {
