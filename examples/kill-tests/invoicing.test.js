@@ -33,8 +33,8 @@ test("each order gets one invoice if the service dies", { timeout: 900_000 }, as
 
 const scenarios = [...consumerScenarios, "application-crash-before-commit"];
 test.concurrent.for(scenarios)(
-  "invoices in %s",
-  async (name, { cluster, table, onTestFinished }) => {
+  "each order gets one invoice in %s",
+  async (name, { cluster, table, expect, onTestFinished }) => {
     await cluster.createTopic("orders");
     const env = { ...process.env, KAFKA_BOOTSTRAP_SERVERS: cluster.brokers.join() };
     const options = { env, cwd: import.meta.dirname, stdio: "inherit" };

@@ -1,5 +1,4 @@
 // The entry point holdfast-kafka/test: Vitest's `test` with a cluster for each test, and its `expect` with the matcher.
-import { addAbortListener } from "node:events";
 import { test as base, expect, inject, type TestAPI, type TestContext } from "vitest";
 import { type Cluster, type ClusterOptions, startCluster } from "../index.ts";
 import { describeCluster } from "./failed-test.ts";
@@ -35,26 +34,33 @@ export { expect };
  */
 export const test: TestAPI<HoldfastFixtures> = base.extend<HoldfastFixtures>({
   clusterOptions: {},
-  cluster: async ({ clusterOptions, signal, task, onTestFinished }, use) => {
+  cluster: async ({ clusterOptions, signal, task, onTestFinished, onTestFailed }, use) => {
     const cluster = await start({ ...inject("clusterOptions"), ...clusterOptions }, signal);
-    // Vitest tears fixtures down before these hooks, in which the test's clients still need their brokers. The first runs last.
-    onTestFinished(() => close(cluster, task), CLOSE_TIMEOUT_MS);
+    // Vitest tears fixtures down before these hooks, in which the test still needs its cluster. The first of a kind runs last.
+    onTestFinished(async () => {
+      if (task.result?.state !== "fail") await cluster.close();
+    }, CLOSE_TIMEOUT_MS);
+    onTestFailed(() => closeAfterFailure(cluster, task), CLOSE_TIMEOUT_MS);
     cluster.onTestFinished = onTestFinished;
     await use(cluster);
   },
 });
 
 /** Starts a cluster. A timeout of the test aborts only the start, because a running cluster must still tell its state. */
-async function start(options: ClusterOptions, timeout: AbortSignal): Promise<Cluster> {
+function start(options: ClusterOptions, timeout: AbortSignal): Promise<Cluster> {
   const starting = new AbortController();
-  using _ = addAbortListener(timeout, () => starting.abort(timeout.reason));
+  const abort = (): void => starting.abort(timeout.reason);
+  // The signal may be aborted already, because Vitest 4 keeps it for the retries of a test.
+  timeout.addEventListener("abort", abort);
   const signal = AbortSignal.any([starting.signal, ...(options.signal ? [options.signal] : [])]);
-  return await startCluster({ ...options, signal });
+  return startCluster({ ...options, signal }).finally(() =>
+    timeout.removeEventListener("abort", abort),
+  );
 }
 
-/** Closes a test's cluster. If the test has failed, its error first gets the cluster's state. */
-async function close(cluster: Cluster, { result, fails }: TestContext["task"]): Promise<void> {
-  const error = result?.state === "fail" && fails !== true ? result.errors?.at(-1) : undefined;
-  if (error !== undefined) error.message += `\n\n${await describeCluster(cluster)}`;
+/** Adds the cluster's state to the test's error, unless the test is meant to fail, and closes the cluster. */
+async function closeAfterFailure(cluster: Cluster, task: TestContext["task"]): Promise<void> {
+  const error = task.result?.errors?.at(-1);
+  if (error && task.fails !== true) error.message += `\n\n${await describeCluster(cluster)}`;
   await cluster.close();
 }

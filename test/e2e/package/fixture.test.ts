@@ -109,6 +109,10 @@ describe("a test that fails", () => {
     expect(await readFile(join(folder!, "node-3.log"), "utf8")).toContain("Server started");
   });
 
+  test("still has its cluster in onTestFailed", () => {
+    expect(result.stdout).toContain("The hook sees 1 fault");
+  });
+
   test("also shows its cluster after a timeout", () => {
     expect(printedFor("times out")).toMatch(/Test timed out in 100ms.*^orders\/0 +1 /ms);
   });
