@@ -11,7 +11,7 @@ import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
 import { type AnyScenario, STAGES, unknownScenario } from "../../faults/selection.ts";
 import { limitOf } from "../../faults/target-limits.ts";
 import { describeLimit } from "../../audit/report/summary/target-text.ts";
-import { type Result } from "../common/output.ts";
+import type { Result } from "../common/output.ts";
 import { sections, table } from "../common/table.ts";
 
 type Stage = (typeof STAGES)[number];
