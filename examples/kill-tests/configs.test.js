@@ -1,7 +1,9 @@
 import { producerScenarios } from "holdfast-kafka";
 import { expect, test } from "holdfast-kafka/test";
+import { Kafka } from "kafkajs";
 import { describe } from "vitest";
-import { connectProducer } from "./helpers.js";
+
+const scenarios = [...producerScenarios, "lost-ack"];
 
 // `harms` has what a scenario is sure to do. Other scenarios may do the same, but nothing else.
 describe.concurrent.for([
@@ -9,10 +11,12 @@ describe.concurrent.for([
   { acks: -1, retries: 5, harms: { "long-outage": "failed", "lost-ack": "duplicated" } },
   { acks: -1, retries: 60, idempotent: true, harms: {} },
 ])("acks $acks, $retries retries", ({ acks, retries, idempotent, harms }) => {
-  test.concurrent.for([...producerScenarios, "lost-ack"])("%s", async (name, { cluster }) => {
+  test.concurrent.for(scenarios)("%s", async (name, { cluster, onTestFinished }) => {
     await cluster.createTopic("orders");
-    const retry = { retries, maxRetryTime: 1000 };
-    await using producer = await connectProducer(cluster, { idempotent, retry });
+    const kafka = new Kafka({ brokers: cluster.brokers, retry: { retries, maxRetryTime: 1000 } });
+    const producer = kafka.producer({ idempotent });
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
     const send = (id) =>
       producer.send({ topic: "orders", acks, messages: [{ key: id, value: id }] });
     const traffic = cluster.keepSending("orders", send);

@@ -3,8 +3,8 @@ import { Kafka } from "kafkajs";
 
 test("acknowledged orders survive kill -9", { timeout: 120_000 }, async ({ cluster }) => {
   await cluster.createTopic("orders");
-  const kafka = new Kafka({ brokers: cluster.brokers, logLevel: 0 });
-  const producer = kafka.producer({ idempotent: true, retry: { retries: 60, maxRetryTime: 1000 } });
+  const config = { brokers: cluster.brokers, retry: { retries: 60, maxRetryTime: 1000 } };
+  const producer = new Kafka({ ...config, logLevel: 0 }).producer({ idempotent: true });
   await producer.connect();
   const send = (message) => producer.send({ topic: "orders", acks: -1, messages: [message] });
   const traffic = cluster.keepSending("orders", (id) => send({ key: id, value: "one teapot" }));

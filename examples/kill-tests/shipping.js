@@ -1,6 +1,7 @@
 import { KafkaJS } from "@confluentinc/kafka-javascript";
 
-const kafka = new KafkaJS.Kafka({ "bootstrap.servers": process.env.KAFKA_BOOTSTRAP_SERVERS });
+const servers = process.env.KAFKA_BOOTSTRAP_SERVERS;
+const kafka = new KafkaJS.Kafka({ "bootstrap.servers": servers, log_level: 0 });
 const producer = kafka.producer({ acks: -1, "enable.idempotence": true, "linger.ms": 0 });
 const consumer = kafka.consumer({ "group.id": "shipping", "auto.offset.reset": "earliest" });
 await producer.connect();

@@ -56,7 +56,7 @@ test("the service's test lists lost orders if the producer has too few retries",
 
 test("the test of the configs finds a duplicate if the producer is not idempotent", async () => {
   const folder = await project.copyExample("kill-tests");
-  await project.edit(`${folder}/configs.test.js`, { "{ idempotent, retry }": "{ retry }" });
+  await project.edit(`${folder}/configs.test.js`, { "producer({ idempotent })": "producer()" });
   const args = ["test", "--", "configs", "--testNamePattern=acks -1, 60 retries.*lost-ack"];
   const { stderr } = await project.run("npm", args, { folder, env: { PROFILE: "durable" } });
   expect(stderr).toContain("expected [ 'duplicated' ] to deeply equal []");
