@@ -9,7 +9,7 @@ import { KafkaTools, tableRows } from "../../support/kafka-tools.ts";
 import { moveTopic } from "../../support/move-topic.ts";
 import { Probe, type Topic } from "../boundaries/probe.ts";
 import { describeGroups, ScriptedGroup, TIMEOUT_MS } from "./scripted-group.ts";
-import { SCRIPTS } from "./scripts.ts";
+import { MAX_GROUP_SIZE, SCRIPTS } from "./scripts.ts";
 
 const CONFIG = {
   "offsets.topic.num.partitions": 1,
@@ -17,6 +17,7 @@ const CONFIG = {
   "offsets.commit.timeout.ms": TIMEOUT_MS,
   "group.initial.rebalance.delay.ms": 0,
   "group.consumer.assignment.interval.ms": 0,
+  "group.consumer.max.size": MAX_GROUP_SIZE,
   "group.consumer.session.timeout.ms": TIMEOUT_MS,
   "group.consumer.max.session.timeout.ms": TIMEOUT_MS,
 };

@@ -1,5 +1,8 @@
 import type { ScriptedGroup } from "./scripted-group.ts";
 
+/** The `group.consumer.max.size` of both brokers. */
+export const MAX_GROUP_SIZE = 4;
+
 const GARBAGE = Buffer.from("00037fffffff", "hex");
 
 /** The requests that both brokers receive, by group id. The topic `orders` has four partitions. */
@@ -101,6 +104,26 @@ export const SCRIPTS: Record<string, (group: ScriptedGroup) => Promise<void>> = 
     await group.remove("", "unknown");
     await group.remove("", "two");
     await group.heartbeat("b", { instanceId, memberEpoch: -2 });
+    await group.describe();
+  },
+
+  async "static-assignor"(group) {
+    const instanceId = "one";
+    await group.join("a", { instanceId, serverAssignor: null });
+    await group.heartbeat("a", { instanceId, memberEpoch: -2 });
+    await group.join("b", { instanceId, serverAssignor: "uniform" });
+    await group.heartbeat("b", { instanceId, memberEpoch: -2 });
+    await group.join("c", { instanceId, serverAssignor: "range" });
+    await group.describe();
+  },
+
+  async "static-in-full-group"(group) {
+    for (let index = 0; index <= MAX_GROUP_SIZE; index += 1) {
+      await group.join(`m${index}`, { instanceId: `i${index}` });
+    }
+    await group.join("a", { instanceId: "i0" });
+    await group.heartbeat("m0", { instanceId: "i0", memberEpoch: -2 });
+    await group.join("a", { instanceId: "i0" });
     await group.describe();
   },
 

@@ -62,7 +62,7 @@ function join(update: GroupUpdate, command: JoinCommand): void {
   const { request, caller } = command;
   const isNew = request.memberId === "";
   const memberId = isNew ? command.memberIdSuffix : request.memberId;
-  checkGroupSize(update, memberId);
+  checkGroupSize(update, memberId, request.groupInstanceId);
   const protocols = acceptedProtocols(update, command);
   if (isNew && request.groupInstanceId === null && caller.apiVersion >= 4) {
     context.reply(joinError(memberId, "MEMBER_ID_REQUIRED"));

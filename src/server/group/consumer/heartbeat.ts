@@ -68,7 +68,7 @@ function heartbeat(
   const { request } = command;
   const { memberId, instanceId } = request;
   const owned = request.topicPartitions === null ? null : toPartitionKeys(request.topicPartitions);
-  checkGroupSize(update, memberId);
+  checkGroupSize(update, memberId, instanceId);
   if (request.memberEpoch !== JOIN_EPOCH) {
     requireMember(group, memberId, instanceId);
     checkMemberEpoch(group.currentOf(memberId), request.memberEpoch, owned);

@@ -32,8 +32,14 @@ export function requireMember(
 }
 
 /** Rejects a new member if the group has `group.consumer.max.size` members. */
-export function checkGroupSize({ group, context }: GroupUpdate, memberId: string): void {
+export function checkGroupSize(
+  { group, context }: GroupUpdate,
+  memberId: string,
+  instanceId: string | null,
+): void {
   const { maxSize } = context.options.consumer;
+  // A known static member takes its own place, or is rejected for another reason.
+  if (instanceId !== null && group.staticMembers.has(instanceId)) return;
   if (group.members.size < maxSize || group.members.has(memberId)) return;
   throw new KafkaError(
     "GROUP_MAX_SIZE_REACHED",

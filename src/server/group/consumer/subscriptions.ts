@@ -3,7 +3,7 @@ import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { RegexResolvedCommand } from "../shard/commands.ts";
 import type { ConsumerGroup, ConsumerMember } from "../shard/consumer-group.ts";
 import type { GroupUpdate } from "./group-update.ts";
-import { bumpGroupEpoch, checkSubscribedTopics } from "./target-assignment.ts";
+import { bumpGroupEpoch, checkSubscribedTopics, selectAssignor } from "./target-assignment.ts";
 
 /**
  * Max pairs of a member and a topic that it subscribes to, per group. It bounds the group's memory,
@@ -28,12 +28,13 @@ export function updateMember(
 ): boolean {
   const { group } = update;
   const old = group.members.get(memberId) ?? NO_SUBSCRIPTION;
+  const hasNewAssignor = changesAssignor(update, memberId, member);
   if (!isDeepStrictEqual(member, old)) update.write({ kind: "member", memberId, value: member });
   const hasNewNames = !isDeepStrictEqual(member.topicNames, old.topicNames);
   const hasNewRegex = member.regex !== old.regex;
   if (hasNewRegex) deleteUnusedRegex(update, old.regex);
   // An unresolved regular expression bumps the epoch later, when its topics are known.
-  if (hasNewNames || (hasNewRegex && !isUnresolved(group, member.regex))) {
+  if (hasNewNames || hasNewAssignor || (hasNewRegex && !isUnresolved(group, member.regex))) {
     checkSubscriptionCount(group);
     bumpGroupEpoch(update);
   } else {
@@ -88,6 +89,16 @@ export function storeResolvedRegex(
       ? topics.size > 0 || hasSubscriberWithTarget(group, regex)
       : !isDeepStrictEqual(topics, old.topics);
   if (needsAssignment) bumpGroupEpoch(update);
+}
+
+/** Whether the member's request for an assignor makes the group select another one. */
+function changesAssignor(update: GroupUpdate, memberId: string, member: ConsumerMember): boolean {
+  const { members } = update.group;
+  if ([null, members.get(memberId)?.serverAssignor].includes(member.serverAssignor)) return false;
+  const { assignors } = update.context.options.consumer;
+  const before = [...members.entries()];
+  const after = [...new Map(before).set(memberId, member)];
+  return selectAssignor(before, assignors) !== selectAssignor(after, assignors);
 }
 
 function isUnresolved(group: ConsumerGroup, regex: string): boolean {

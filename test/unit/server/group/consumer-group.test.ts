@@ -115,6 +115,25 @@ describe("reconciliation", () => {
     await world.clock.advance(SESSION_TIMEOUT_MS + 1_000);
     expect(await world.list()).toEqual(["consumer Empty"]);
   });
+
+  test.each([
+    ["range", 3],
+    ["uniform", 2],
+  ])("a static member that returns with the assignor %s gets epoch %i", async (name, epoch) => {
+    const world = await ConsumerWorld.start();
+    const instance = { instanceId: "pod-0" };
+    await world.enter("a", instance);
+    await world.beat("a", -2, instance);
+    expect((await world.enter("b", { ...instance, serverAssignor: name })).epoch).toBe(epoch);
+  });
+
+  test("keeps the epoch if a member's new assignor is outvoted", async () => {
+    const world = await ConsumerWorld.start();
+    for (const memberId of ["a", "b", "c"])
+      await world.enter(memberId, { serverAssignor: "range" });
+    await world.beat("c", 4, { serverAssignor: "uniform" });
+    expect((await world.describe())?.groupEpoch).toBe(4);
+  });
 });
 
 describe("regular expressions", () => {
@@ -179,6 +198,16 @@ describe("rejections", () => {
     await world.enter("a");
     expect((await world.enter("b")).error).toBe("GROUP_MAX_SIZE_REACHED");
     expect((await world.enter("a")).epoch).toBe(2);
+  });
+
+  test("a full group accepts a static member that takes its own place", async () => {
+    const world = await ConsumerWorld.start({ maxSize: 1 });
+    const instance = { instanceId: "pod-0" };
+    await world.enter("a", instance);
+    expect((await world.enter("b", instance)).error).toBe("UNRELEASED_INSTANCE_ID");
+    await world.beat("a", -2, instance);
+    expect((await world.enter("c", { instanceId: "pod-1" })).error).toBe("GROUP_MAX_SIZE_REACHED");
+    expect(await world.enter("b", instance)).toEqual({ epoch: 2, assigned: partitionsOf(0, 1) });
   });
 
   test("the protocol is unsupported until group.version is finalized", async () => {
