@@ -26,7 +26,12 @@ export function removeMembers(update: GroupUpdate, memberIds: readonly string[])
   const [departedId] = memberIds;
   if (departedId === undefined) return;
   for (const memberId of memberIds) deleteMember(update, memberId);
-  if (!maybeDowngrade(update, { departedId, needsRebalance: true })) bumpGroupEpoch(update);
+  if (maybeDowngrade(update, { departedId, needsRebalance: true })) return;
+  bumpGroupEpoch(update);
+  if (update.group.members.size > 0) return;
+  // As in a new group, the assignment interval does not delay the next member's assignment.
+  const value = { assignmentEpoch: update.group.groupEpoch, assignmentTimestamp: 0 };
+  update.write({ kind: "targetMetadata", value });
 }
 
 /**

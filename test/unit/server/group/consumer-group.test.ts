@@ -92,6 +92,16 @@ describe("reconciliation", () => {
     },
   );
 
+  test("assigns at once to the first member of a group that has become empty", async () => {
+    const world = await ConsumerWorld.start({
+      timingMs: (name) => (name === "session.timeout.ms" ? SESSION_TIMEOUT_MS : 5_000),
+    });
+    await world.enter("a");
+    await world.beat("a", -1);
+    expect(await world.describe()).toMatchObject({ groupEpoch: 3, assignmentEpoch: 3 });
+    expect(await world.enter("b")).toEqual({ epoch: 4, assigned: partitionsOf(0, 1) });
+  });
+
   test("follows a topic that grows and is deleted", async () => {
     const world = await ConsumerWorld.start();
     await world.enter("a");
