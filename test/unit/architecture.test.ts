@@ -123,7 +123,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?(net|tls)$/,
     files:
-      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|client\/|kit\/(wire|control|targets)\/|run\/|cli\/doctor\/)/,
+      /^src\/(rpc\/grpc-|server\/(network\/|security\/(tls\/|acl\/subnets\.ts))|storage\/disk\/(node-disk|directory-lock)\.ts|client\/|kit\/(wire|control|targets)\/|run\/|cli\/doctor\/)/,
   },
   {
     module: /^(node:)?(timers|timers\/promises)$/,

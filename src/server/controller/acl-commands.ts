@@ -20,6 +20,8 @@ import { fitsOneBatch } from "./core/record-batches.ts";
 
 /** Max product of a DeleteAcls request's filters and the ACLs that each is compared with. */
 const MAX_COMPARISONS = 25_000_000;
+/** Kafka's message for a subnet (KIP-1276) at the metadata version that Holdfast reports. */
+const NO_SUBNETS = "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.";
 
 /**
  * The CreateAcls command. The valid ACLs are created atomically, so that an Allow never takes effect
@@ -36,6 +38,7 @@ export const CREATE_ACLS = command(APIS.createAcls, {
         const acl = { patternType, ...rest };
         const problem = validateBinding(acl);
         if (problem !== null) return invalidRequest(problem);
+        if (acl.host.includes("/")) return errorFields(apiError("UNSUPPORTED_VERSION", NO_SUBNETS));
         if (!existing.has(bindingKey(acl))) {
           existing.add(bindingKey(acl));
           records.push(metadataRecord("accessControlEntry", { id: randomUuid(random), ...acl }));

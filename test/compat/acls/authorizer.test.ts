@@ -36,6 +36,12 @@ const ADDRESSES = [
   ["2001:db8::", "2001:db8:0:0:0:0:0:0"],
   ["2001:db8::a:0:1", "2001:db8:0:0:0:a:0:1"],
 ] as const;
+/** CreateAcls rejects these hosts, but an older data directory may have them. The last are malformed. */
+const SUBNETS = [
+  ...["127.0.0.0/8", "127.0.0.9/29", "127.0.0.1/32", "0.0.0.0/0", "10.0.0.0/8"],
+  ...["::/0", "::1/128", "2001:db8::/32", "2001:db8::1/96"],
+  ...["127.0.0.0/33", "::/129", "127.0.0.1/", "127/8", "a/b"],
+];
 const REQUESTED = Object.keys(OPERATIONS).filter((name) => name !== "All") as Operation[];
 const TYPES = Object.keys(RESOURCE_TYPES) as ResourceType[];
 
@@ -76,7 +82,7 @@ function randomCase() {
     resourceName: pick(NAMES),
     patternType: pick([3, 4]),
     principal: `${mostly("User", pick(["User", "Group", "user"]))}:${mostly(pick([user, "*"]), pick(USERS))}`,
-    host: mostly(pick(["*", address[1]]), pick([address[0], pick(ADDRESSES)[1], "127.0.0.0/8"])),
+    host: mostly(pick(["*", address[1]]), pick([address[0], pick(ADDRESSES)[1], pick(SUBNETS)])),
     operation: OPERATIONS[mostly(pick([operation, pick(REQUESTED)]), "All" as const)],
     permissionType: pick([2, 3, 3]),
   });

@@ -59,6 +59,7 @@ export function validateBinding(acl: AclBinding): string | null {
     return `The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`;
   }
   if (resourceName === "") return "Invalid empty resource name";
+  if (acl.host === "") return "Host pattern cannot be null or empty";
   if (!principal.includes(":")) return "The principal must include its type, as in User:alice";
   return findInvalidCode({ resourceType, patternType, operation, permissionType }, () => false);
 }

@@ -10,6 +10,7 @@ import {
   type ResourceType,
   WILDCARD,
 } from "./binding.ts";
+import { isInSubnet } from "./subnets.ts";
 
 /** A client to which the ACLs apply, that is, any but a super user. */
 export interface AclSubject {
@@ -101,7 +102,10 @@ function byPrincipal(acls: readonly AclBinding[]): ByPrincipal {
 
 function aclsOf({ principal, host }: AclSubject, acls: ByPrincipal): AclBinding[] {
   const candidates = [...(acls.get(principal) ?? []), ...(acls.get(EVERY_USER) ?? [])];
-  return candidates.filter((acl) => acl.host === WILDCARD || acl.host === host);
+  // CreateAcls rejects a subnet, but an older data directory may have one. Kafka enforces it too.
+  return candidates.filter(
+    (acl) => acl.host === WILDCARD || acl.host === host || isInSubnet(host, acl.host),
+  );
 }
 
 function isAllow({ permissionType }: AclBinding): boolean {

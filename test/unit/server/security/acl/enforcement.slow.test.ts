@@ -220,6 +220,7 @@ describe("managing ACLs", () => {
     { resourceType: ANY },
     { resourcePatternType: 2 },
     { principal: "alice" },
+    { host: "" },
     { operation: 99 },
     { permissionType: 0 },
   ])("rejects an ACL with %j, and creates the others once", async (change) => {
@@ -228,6 +229,16 @@ describe("managing ACLs", () => {
     expect(results.map(errorsIn)).toEqual([[], ["INVALID_REQUEST"], []]);
     expect(broker.image().acls.size).toBe(1);
   });
+
+  test.each(["127.0.0.0/8", "2001:db8::/32", "a/b"])(
+    "rejects the host %s, as Kafka does before metadata version 4.4-IV1",
+    async (host) => {
+      const creations = [acl, { ...acl, host }];
+      const { results } = await admin.request(APIS.createAcls, 3, { creations });
+      expect(results.map(errorsIn)).toEqual([[], ["UNSUPPORTED_VERSION"]]);
+      expect(broker.image().acls.size).toBe(1);
+    },
+  );
 
   test("reports a deleted ACL for each valid filter that matches it", async () => {
     await grant(admin, acl);
