@@ -7,7 +7,7 @@ export interface Violation {
 }
 
 /** Matches stack frames of the test runner, which shares the process with the simulation. */
-const RUNNER_FRAMES = /node_modules\/(vitest|@vitest|tinypool|birpc|vite|tsx|esbuild)\//;
+const RUNNER_FRAMES = /node_modules\/(vitest|@vitest|tinypool|birpc|vite|esbuild)\//;
 
 type AnyFunction = (...values: unknown[]) => unknown;
 
