@@ -123,15 +123,20 @@ export class ClientBatches {
   }
 
   #validate(batch: Buffer, body: Buffer, config: LogConfig): Buffer {
-    const maxTimestamp = validateRecords(batch, body, this.#rulesOf(config));
+    const maxTimestamp = validateRecords(
+      batch,
+      body,
+      this.#rulesOf(config, batchCompression(batch)),
+    );
     // With LogAppendTime, the log sets the timestamp itself.
     if (config.timestampType === "CreateTime") stampMaxTimestamp(batch, 0, maxTimestamp);
     return batch;
   }
 
-  #rulesOf(config: LogConfig): RecordRules {
+  #rulesOf(config: LogConfig, from: CompressionType): RecordRules {
     return {
       needsKey: config.cleanupPolicy.compacts,
+      maxRecordBytes: from === "none" ? Infinity : config.maxDecompressedMessageBytes,
       timestamps:
         config.timestampType === "LogAppendTime"
           ? null

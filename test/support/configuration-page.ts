@@ -36,7 +36,7 @@ The "Update mode" column says whether a key can be set dynamically: \`cluster-wi
 \`per-broker\` for one broker only, and \`read-only\` not at all. \`listeners\` and \`listener.security.protocol.map\` are
 reported as \`per-broker\`, as in Kafka, but Holdfast rejects a dynamic change of either: edit the file and restart the broker.
 
-Every broker config of Kafka 4.3 is [supported](#broker-configs), [ignored](#kafka-configs-without-effect) or
+Every broker config of Kafka 4.4 is [supported](#broker-configs), [ignored](#kafka-configs-without-effect) or
 [rejected](#unsupported-kafka-configs). An unknown key is logged as a warning, with the closest known key. An invalid
 value stops the broker with exit code 78, and the error names each line that has one. See also the [differences from Kafka](differences.md).
 
@@ -58,7 +58,7 @@ they also keep it if the ISR is below the new value.
 
 ## Whose file counts
 
-If brokers and controllers have different files, each config comes from the same file as in Kafka 4.3, with one exception below.
+If brokers and controllers have different files, each config comes from the same file as in Kafka 4.4, with one exception below.
 Give all controllers the same values, because any of them can become the active one.
 
 | Config | The file that counts |

@@ -7,6 +7,8 @@ import { RecordCursor } from "./varint.ts";
 export interface RecordRules {
   /** Whether every record must have a key, as on a compacted topic. */
   readonly needsKey: boolean;
+  /** Max size of a record, without its length field (max.decompressed.message.bytes). */
+  readonly maxRecordBytes: number;
   /** The allowed timestamp range, or null if the broker overwrites timestamps (LogAppendTime). */
   readonly timestamps: TimestampWindow | null;
 }
@@ -70,6 +72,8 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
     const end = cursor.at + sizeBytes;
     if (sizeBytes < 0 || end > bodyBytes)
       rejectRecord(index, "extends beyond the end of the batch");
+    if (sizeBytes > rules.maxRecordBytes)
+      rejectRecord(index, `exceeds max.decompressed.message.bytes (${rules.maxRecordBytes})`);
     // Skip the record attributes, which are unused.
     cursor.at += 1;
     const timestamp = addInt64(baseTimestamp, cursor.varlong());

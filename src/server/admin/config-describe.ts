@@ -230,10 +230,12 @@ function topicEntries({ image, layers, inherited }: DescribedState, topic: strin
 
 function groupEntries({ image, layers }: DescribedState, group: string): readonly ConfigEntry[] {
   const overrides = configOf(image, GROUP_RESOURCE, group);
-  return Object.entries(GROUP_CONFIGS).map(([name, { type, defaultText, doc }]) => {
+  return Object.entries(GROUP_CONFIGS).flatMap(([name, { type, defaultText, doc }]) => {
     const brokerKey = brokerKeyOf(name);
+    const isSet = overrides.has(name) || layers.config.given.has(brokerKey);
+    if (specOf(brokerKey)?.isInternal === true && !isSet) return [];
     const synonyms =
-      defaultText === null
+      defaultText === undefined
         ? layers.synonyms(brokerKey)
         : [{ name, value: defaultText, source: CONFIG_SOURCES.default }];
     return entry({

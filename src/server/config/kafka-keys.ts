@@ -23,13 +23,14 @@ import {
 export const NO_EFFECT = "No effect: ";
 
 /**
- * Kafka 4.3 configs that have no effect in Holdfast, grouped by reason. They are validated and
+ * Kafka's configs that have no effect in Holdfast, grouped by reason. They are validated and
  * described as in Kafka, and any that are set are logged at startup. When you implement one, move
  * it to a keys-*.ts file and document it.
  */
 
 const THREADS = keys("Holdfast uses one event loop instead of Kafka's thread pools", {
   "background.threads": clusterWide(int(10, { min: 1 })),
+  "group.consumer.assignor.offload.enable": internal(clusterWide(boolean(true))),
   "group.coordinator.background.threads": int(2, { min: 1 }),
   "group.coordinator.threads": int(4, { min: 1 }),
   "log.cleaner.threads": clusterWide(int(1, { min: 0 })),
@@ -134,7 +135,10 @@ const TRANSACTIONS = {
 };
 
 const STREAMS_GROUPS = keys("streams groups are not supported yet", {
+  "group.streams.acceptable.recovery.lag": internal(long(10000, { min: 0 })),
   "group.streams.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
+  "group.streams.assignor.offload.enable": internal(clusterWide(boolean(true))),
+  "group.streams.assignors": list("sticky"),
   "group.streams.heartbeat.interval.ms": int(5000, { min: 1 }),
   "group.streams.initial.rebalance.delay.ms": int(3000, { min: 0 }),
   "group.streams.max.assignment.interval.ms": int(15000, { min: 0 }),
@@ -142,17 +146,29 @@ const STREAMS_GROUPS = keys("streams groups are not supported yet", {
   "group.streams.max.session.timeout.ms": int(60000, { min: 1 }),
   "group.streams.max.size": int(2147483647, { min: 1 }),
   "group.streams.max.standby.replicas": int(2, { min: 0 }),
+  "group.streams.max.warmup.replicas": internal(int(20, { min: 0 })),
   "group.streams.min.assignment.interval.ms": int(0, { min: 0 }),
   "group.streams.min.heartbeat.interval.ms": int(5000, { min: 1 }),
   "group.streams.min.session.timeout.ms": int(45000, { min: 1 }),
+  "group.streams.min.task.offset.interval.ms": internal(int(15000, { min: 1 })),
   "group.streams.num.standby.replicas": int(0, { min: 0 }),
+  "group.streams.num.warmup.replicas": internal(int(2, { min: 0 })),
+  "group.streams.rack.aware.assignment.tags": list(""),
   "group.streams.session.timeout.ms": int(45000, { min: 1 }),
+  "group.streams.task.offset.interval.ms": internal(int(60000, { min: 1 })),
+  "group.streams.topology.description.plugin.class": optionalClass(),
 });
 
 const SHARE_GROUPS = keys("share groups are not supported yet", {
+  "errors.deadletterqueue.auto.create.topics.enable": clusterWide(boolean(false)),
+  "errors.deadletterqueue.topic.name.prefix": clusterWide(string("dlq.")),
   "group.share.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
+  "group.share.assignor.offload.enable": internal(clusterWide(boolean(true))),
   "group.share.assignors": list("simple"),
   "group.share.delivery.count.limit": int(5, { min: 2, max: 10 }),
+  "group.share.dlq.manager.class.name": internal(
+    string("org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager"),
+  ),
   "group.share.heartbeat.interval.ms": int(5000, { min: 1 }),
   "group.share.initialize.retry.interval.ms": internal(int(30000, { min: 1 })),
   "group.share.max.assignment.interval.ms": int(15000, { min: 0 }),
@@ -214,6 +230,10 @@ const OAUTH_SCOPES = keys("ACLs do not refer to the scopes of a token", {
   "sasl.oauthbearer.scope.claim.name": string("scope"),
 });
 
+const OAUTH_ISSUER = keys("a token's issuer is checked only if an issuer is expected", {
+  "sasl.oauthbearer.allow.unverified.issuer": boolean(false),
+});
+
 const SASL_CLIENT = keys("nodes reach each other on the controller listener, without SASL", {
   "sasl.client.callback.handler.class": optionalClass(),
   "sasl.login.callback.handler.class": optionalClass(),
@@ -267,6 +287,8 @@ const REMOTE = keys("tiered storage is not supported", {
   "remote.log.manager.fetch.quota.window.size.seconds": int(1, { min: 1 }),
   "log.local.retention.bytes": clusterWide(long(-2, { min: -2 })),
   "log.local.retention.ms": clusterWide(long(-2, { min: -2 })),
+  "log.remote.copy.lag.bytes": clusterWide(long(-1, { min: -1 })),
+  "log.remote.copy.lag.ms": clusterWide(long(0, { min: -1 })),
   "remote.fetch.max.wait.ms": clusterWide(int(500, { min: 1 })),
   "remote.list.offsets.request.timeout.ms": clusterWide(long(30000, { min: 1 })),
   "remote.log.index.file.cache.total.size.bytes": clusterWide(long(1073741824, { min: 1 })),
@@ -344,6 +366,7 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...KERBEROS,
   ...SASL_LIMITS,
   ...OAUTH_SCOPES,
+  ...OAUTH_ISSUER,
   ...SASL_CLIENT,
   ...AUTHORIZER,
   ...TOKENS,

@@ -43,6 +43,13 @@ export const TOPIC_KEYS = {
   "message.max.bytes": clusterWide(
     int(1048588, { min: 0 }, "The maximum size of a record batch, after compression."),
   ),
+  "max.decompressed.message.bytes": clusterWide(
+    int(
+      2147483639,
+      { min: 1, max: 2147483639 },
+      "The maximum size of one record of a compressed batch, after decompression.",
+    ),
+  ),
   "compression.type": clusterWide(
     oneOf(
       "producer",

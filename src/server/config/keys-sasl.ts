@@ -1,4 +1,5 @@
 import {
+  boolean,
   className,
   int,
   list,
@@ -54,7 +55,11 @@ export const SASL_KEYS = {
   ),
   "sasl.oauthbearer.expected.audience": list(
     "",
-    "The audiences of which a token's aud claim must name one. If empty, a token must have no aud claim.",
+    "The audiences of which a token's aud claim must name one. If empty, a token must have no aud claim, unless sasl.oauthbearer.allow.unverified.audience is set.",
+  ),
+  "sasl.oauthbearer.allow.unverified.audience": boolean(
+    false,
+    "Whether a token may have any aud claim if no audience is expected.",
   ),
   "sasl.oauthbearer.expected.issuer": optionalString(
     "The value that a token's iss claim must have. If not set, the claim is not checked.",

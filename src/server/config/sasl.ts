@@ -36,6 +36,7 @@ export interface JwksConfig {
 /** The claims that a token must have. */
 export interface JwtConfig {
   readonly audiences: readonly string[];
+  readonly allowsUnverifiedAudience: boolean;
   readonly issuer: string | null;
   readonly subjectClaim: string;
   readonly clockSkewSeconds: number;
@@ -161,6 +162,7 @@ function oauthBearerOf(config: ScopedConfig): MechanismConfig {
     },
     jwt: {
       audiences: config.get("sasl.oauthbearer.expected.audience"),
+      allowsUnverifiedAudience: config.get("sasl.oauthbearer.allow.unverified.audience"),
       issuer: config.get("sasl.oauthbearer.expected.issuer"),
       subjectClaim: config.get("sasl.oauthbearer.sub.claim.name"),
       clockSkewSeconds: config.get("sasl.oauthbearer.clock.skew.seconds"),

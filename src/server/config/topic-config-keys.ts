@@ -29,13 +29,12 @@ export interface TopicConfigSpec<T> {
 /** Kafka's only internal topic config. It has no default, and is listed only where it is set. */
 export const INTERNAL_SEGMENT_BYTES = "internal.segment.bytes";
 
+const TIERED = "No effect: tiered storage is not supported.";
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const COMPRESSION_TYPES = ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"] as const;
 
-/**
- * Every topic config of Kafka 4.3 (LogConfig), with its valid range, default and broker synonyms.
- */
+/** Every topic config of Kafka (LogConfig), with its valid range, default and broker synonyms. */
 export const TOPIC_CONFIGS = {
   "cleanup.policy": config(
     "The cleanup policy: delete removes segments past the retention limits, and compact keeps the latest record for each key. Both may be listed.",
@@ -72,6 +71,11 @@ export const TOPIC_CONFIGS = {
     longType({ min: 0 }),
     "86400000",
     "log.cleaner.delete.retention.ms",
+  ),
+  "errors.deadletterqueue.group.enable": config(
+    "No effect: share groups are not supported yet.",
+    BOOLEAN,
+    "false",
   ),
   "file.delete.delay.ms": config(
     "How long the files of a deleted segment stay on disk, so that reads in progress can finish.",
@@ -113,23 +117,19 @@ export const TOPIC_CONFIGS = {
     THROTTLED_REPLICAS,
     "",
   ),
-  "local.retention.bytes": config(
-    "No effect: tiered storage is not supported.",
-    longType({ min: -2 }),
-    "-2",
-    "log.local.retention.bytes",
-  ),
-  "local.retention.ms": config(
-    "No effect: tiered storage is not supported.",
-    longType({ min: -2 }),
-    "-2",
-    "log.local.retention.ms",
-  ),
+  "local.retention.bytes": config(TIERED, longType({ min: -2 }), "-2", "log.local.retention.bytes"),
+  "local.retention.ms": config(TIERED, longType({ min: -2 }), "-2", "log.local.retention.ms"),
   "max.compaction.lag.ms": config(
     "The maximum time that a record stays uncompacted, regardless of min.cleanable.dirty.ratio.",
     longType({ min: 1 }),
     LONG_MAX_TEXT,
     "log.cleaner.max.compaction.lag.ms",
+  ),
+  "max.decompressed.message.bytes": config(
+    "The maximum size of one record of a compressed batch, after decompression.",
+    intType({ min: 1, max: 2147483639 }),
+    "2147483639",
+    "max.decompressed.message.bytes",
   ),
   "max.message.bytes": config(
     "The maximum size of a record batch, after compression.",
@@ -179,16 +179,10 @@ export const TOPIC_CONFIGS = {
     "false",
     "log.preallocate",
   ),
-  "remote.log.copy.disable": config(
-    "No effect: tiered storage is not supported.",
-    BOOLEAN,
-    "false",
-  ),
-  "remote.log.delete.on.disable": config(
-    "No effect: tiered storage is not supported.",
-    BOOLEAN,
-    "false",
-  ),
+  "remote.copy.lag.bytes": config(TIERED, longType({ min: -1 }), "-1", "log.remote.copy.lag.bytes"),
+  "remote.copy.lag.ms": config(TIERED, longType({ min: -1 }), "0", "log.remote.copy.lag.ms"),
+  "remote.log.copy.disable": config(TIERED, BOOLEAN, "false"),
+  "remote.log.delete.on.disable": config(TIERED, BOOLEAN, "false"),
   "remote.storage.enable": config(
     "Must be false: tiered storage is not supported.",
     BOOLEAN,

@@ -10,7 +10,7 @@ import {
 } from "./spec.ts";
 
 /**
- * Kafka 4.3 configs that Holdfast does not support and that affect security or where data is
+ * Kafka's configs that Holdfast does not support and that affect security or where data is
  * stored. Ignoring them would be dangerous, so any value other than Kafka's default, empty, false
  * or 0 is rejected.
  */

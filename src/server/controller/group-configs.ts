@@ -4,6 +4,8 @@ import {
   ConfigValueError,
   intType,
   invalid,
+  listType,
+  longType,
   oneOfType,
   STRING,
 } from "../config/types.ts";
@@ -13,16 +15,16 @@ import type { ConfigImage } from "../metadata/image.ts";
 /** The definition of one group-level config key. */
 export interface GroupConfigSpec {
   readonly type: ConfigType<unknown>;
-  /** The default value, or null if the default comes from the corresponding broker config. */
-  readonly defaultText: string | null;
-  /**
-   * Names of the broker configs that hold this key's lower bound (`min`) and upper bound (`max`),
-   * or null if unbounded.
-   */
-  readonly min: string | null;
-  readonly max: string | null;
+  /** The default value. Without it, the default comes from the corresponding broker config. */
+  readonly defaultText?: string;
+  /** The names of the broker configs that hold this key's bounds, if it has any. */
+  readonly min?: string;
+  readonly max?: string;
   readonly doc: string;
 }
+
+const COUNT = intType({ min: 0 });
+const NO_EFFECT = "No effect: share groups and streams groups are not implemented yet.";
 
 /** Matches the by_duration form of share.auto.offset.reset, in the syntax of java.time.Duration. */
 const DURATION = /^by_duration:P(?!$)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?$/i;
@@ -43,44 +45,46 @@ const AUTO_OFFSET_RESET: ConfigType<string> = {
 };
 
 /**
- * All group-level config keys of Kafka 4.3. Those of share and streams groups are stored and
+ * All group-level config keys of Kafka. Those of share and streams groups are stored and
  * described, but have no effect.
  */
 export const GROUP_CONFIGS: Readonly<Record<string, GroupConfigSpec>> = {
   "consumer.assignment.interval.ms": bounded("consumer", "assignment.interval.ms", 0),
+  "consumer.assignor.offload.enable": { type: BOOLEAN, doc: "No effect: assignors run inline." },
   "consumer.heartbeat.interval.ms": bounded("consumer", "heartbeat.interval.ms", 1),
   "consumer.session.timeout.ms": bounded("consumer", "session.timeout.ms", 1),
+  "errors.deadletterqueue.copy.record.enable": ignored(BOOLEAN, { defaultText: "false" }),
+  "errors.deadletterqueue.topic.name": ignored(STRING, { defaultText: "" }),
   "share.assignment.interval.ms": bounded("share", "assignment.interval.ms", 0),
-  "share.auto.offset.reset": own("share groups", AUTO_OFFSET_RESET, "latest"),
+  "share.assignor.offload.enable": ignored(BOOLEAN),
+  "share.auto.offset.reset": ignored(AUTO_OFFSET_RESET, { defaultText: "latest" }),
   "share.delivery.count.limit": bounded("share", "delivery.count.limit", 1),
   "share.heartbeat.interval.ms": bounded("share", "heartbeat.interval.ms", 1),
-  "share.isolation.level": own(
-    "share groups",
-    oneOfType(["read_committed", "read_uncommitted"]),
-    "read_uncommitted",
-  ),
+  "share.isolation.level": ignored(oneOfType(["read_committed", "read_uncommitted"]), {
+    defaultText: "read_uncommitted",
+  }),
   "share.partition.max.record.locks": bounded("share", "partition.max.record.locks", 1),
   "share.record.lock.duration.ms": bounded("share", "record.lock.duration.ms", 1000),
-  "share.renew.acknowledge.enable": own("share groups", BOOLEAN, "true"),
+  "share.renew.acknowledge.enable": ignored(BOOLEAN, { defaultText: "true" }),
   "share.session.timeout.ms": bounded("share", "session.timeout.ms", 1),
+  "streams.acceptable.recovery.lag": ignored(longType({ min: 0 })),
   "streams.assignment.interval.ms": bounded("streams", "assignment.interval.ms", 0),
+  "streams.assignor.name": ignored(STRING),
+  "streams.assignor.offload.enable": ignored(BOOLEAN),
   "streams.heartbeat.interval.ms": bounded("streams", "heartbeat.interval.ms", 1),
-  "streams.initial.rebalance.delay.ms": {
-    ...bounded("streams", "initial.rebalance.delay.ms", 0),
-    min: null,
-    max: null,
-  },
-  "streams.num.standby.replicas": {
-    ...bounded("streams", "num.standby.replicas", 0),
-    min: null,
-    max: "group.streams.max.standby.replicas",
-  },
+  "streams.initial.rebalance.delay.ms": ignored(COUNT),
+  "streams.num.standby.replicas": ignored(COUNT, { max: "group.streams.max.standby.replicas" }),
+  "streams.num.warmup.replicas": ignored(COUNT, { max: "group.streams.max.warmup.replicas" }),
+  "streams.rack.aware.assignment.tags": ignored(listType()),
   "streams.session.timeout.ms": bounded("streams", "session.timeout.ms", 1),
+  "streams.task.offset.interval.ms": ignored(intType({ min: 1 }), {
+    min: "group.streams.min.task.offset.interval.ms",
+  }),
 };
 
 /** Returns the name of the broker config that provides the default for a group config. */
 export function brokerKeyOf(key: string): string {
-  return `group.${key}`;
+  return key === "streams.assignor.name" ? "group.streams.assignors" : `group.${key}`;
 }
 
 /** Validates a group's config. Returns Kafka's error, or null if it is valid. */
@@ -116,13 +120,13 @@ function validateBounds(
   brokerText: (key: string) => string | null,
 ): string | null {
   for (const [key, text] of configs) {
-    const { min = null, max = null } = GROUP_CONFIGS[key] ?? {};
-    if (min !== null && Number(text) < Number(brokerText(min) ?? -Infinity)) {
-      return `${key} must be greater than or equal to ${min}`;
-    }
-    if (max !== null && Number(text) > Number(brokerText(max) ?? Infinity)) {
-      return `${key} must be less than or equal to ${max}`;
-    }
+    const spec = GROUP_CONFIGS[key];
+    const min = spec?.min === undefined ? -Infinity : Number(brokerText(spec.min));
+    const max = spec?.max === undefined ? Infinity : Number(brokerText(spec.max));
+    if (!(Number(text) < min || Number(text) > max)) continue;
+    if (min === -Infinity) return `${key} must be less than or equal to ${max}`;
+    if (max === Infinity) return `${key} must be greater than or equal to ${min}`;
+    return `${key} must be in the range ${min} to ${max} inclusive.`;
   }
   return null;
 }
@@ -151,22 +155,12 @@ function validateSessionTimeouts(
 function bounded(protocol: string, rest: string, min: number): GroupConfigSpec {
   return {
     type: intType({ min }),
-    defaultText: null,
     min: `group.${protocol}.min.${rest}`,
     max: `group.${protocol}.max.${rest}`,
-    doc:
-      protocol === "consumer"
-        ? `Overrides group.consumer.${rest} for this group.`
-        : `No effect: the ${protocol} group protocol is not implemented yet.`,
+    doc: protocol === "consumer" ? `Overrides group.consumer.${rest} for this group.` : NO_EFFECT,
   };
 }
 
-function own(what: string, type: ConfigType<unknown>, defaultText: string): GroupConfigSpec {
-  return {
-    type,
-    defaultText,
-    min: null,
-    max: null,
-    doc: `No effect: ${what} are not implemented yet.`,
-  };
+function ignored(type: ConfigType<unknown>, rest: Partial<GroupConfigSpec> = {}): GroupConfigSpec {
+  return { type, doc: NO_EFFECT, ...rest };
 }

@@ -234,6 +234,7 @@ export function toLogConfig(config: TopicConfig, flushScheduler?: FlushScheduler
     flushMs: isScheduled ? Infinity : flushMs,
     scheduledFlushMs: isScheduled ? flushMs : Infinity,
     maxMessageBytes: config["max.message.bytes"],
+    maxDecompressedMessageBytes: config["max.decompressed.message.bytes"],
     timestampType: config["message.timestamp.type"],
     timestampBeforeMaxMs: unlessUnbounded(config["message.timestamp.before.max.ms"]),
     timestampAfterMaxMs: unlessUnbounded(config["message.timestamp.after.max.ms"]),

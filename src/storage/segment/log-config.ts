@@ -23,6 +23,7 @@ export interface LogConfig {
    */
   readonly scheduledFlushMs: number;
   readonly maxMessageBytes: number;
+  readonly maxDecompressedMessageBytes: number;
   readonly timestampType: "CreateTime" | "LogAppendTime";
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
@@ -58,6 +59,7 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   flushMs: Infinity,
   scheduledFlushMs: Infinity,
   maxMessageBytes: 1_048_588,
+  maxDecompressedMessageBytes: 2_147_483_639,
   timestampType: "CreateTime",
   timestampBeforeMaxMs: Infinity,
   timestampAfterMaxMs: 3_600_000,

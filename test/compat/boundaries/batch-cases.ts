@@ -72,9 +72,22 @@ export async function probeBatches(probe: Probe): Promise<void> {
   const stamped = await probe.createTopic("stamped", { "message.timestamp.type": "LogAppendTime" });
   const request = produceRequest(stamped, batchOf({ attributes: 8n }));
   probe.record("batch LogAppendTime topic attribute bit 3", await produce(probe, stamped, request));
+  await probeRecordLimit(probe);
   await probeProducerIds(probe);
   await probeTimestamps(probe, "plain");
   await probeTimestamps(probe, "gzip");
+}
+
+/** Produces records of 12 bytes to topics whose max.decompressed.message.bytes is 11 or 12. */
+async function probeRecordLimit(probe: Probe): Promise<void> {
+  for (const limit of ["11", "12"]) {
+    const config = { "max.decompressed.message.bytes": limit };
+    const topic = await probe.createTopic(`record-limit-${limit}`, config);
+    for (const [codec, attributes] of [["plain", 0n] as const, ["gzip", 1n] as const]) {
+      const batch = batchOf({ attributes }, [{}, {}], codec === "gzip");
+      probe.record(`record limit ${limit} ${codec}`, await produceAndFetch(probe, topic, batch));
+    }
+  }
 }
 
 /** Checks that neighboring producer ids have separate sequence numbers. */

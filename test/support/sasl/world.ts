@@ -85,7 +85,13 @@ export async function saslWorld({ failureDelayMs = 0, maxConnections = 100 } = {
 }
 
 function mechanismsOf(clock: ManualClock, scramUsers: ReadonlySet<string>) {
-  const jwt = { audiences: ["kafka"], issuer: "issuer", subjectClaim: "sub", clockSkewSeconds: 30 };
+  const jwt = {
+    audiences: ["kafka"],
+    allowsUnverifiedAudience: false,
+    issuer: "issuer",
+    subjectClaim: "sub",
+    clockSkewSeconds: 30,
+  };
   return [
     {
       name: "PLAIN",

@@ -36,7 +36,11 @@ export function oauthBearerMechanism(
       return invalidToken(reasonOf(error));
     }
     // RFC 7519, section 4.1.3: a token that names its recipients is invalid for any other.
-    if (claims.aud !== undefined && config.audiences.length === 0) {
+    if (
+      claims.aud !== undefined &&
+      config.audiences.length === 0 &&
+      !config.allowsUnverifiedAudience
+    ) {
       return invalidToken("it has an audience, but sasl.oauthbearer.expected.audience is not set");
     }
     const subject = claims[config.subjectClaim];

@@ -11,7 +11,7 @@ import {
 } from "../../../../src/protocol/records/validate-records.ts";
 
 const NOW_MS = 1_800_000_000_000;
-const LAX: RecordRules = { needsKey: false, timestamps: null };
+const LAX: RecordRules = { needsKey: false, maxRecordBytes: Infinity, timestamps: null };
 const value = Buffer.from("v");
 
 function validate(batch: Buffer, rules: RecordRules = LAX): number | bigint {
@@ -19,7 +19,7 @@ function validate(batch: Buffer, rules: RecordRules = LAX): number | bigint {
 }
 
 function within(beforeMaxMs: number, afterMaxMs: number): RecordRules {
-  return { needsKey: false, timestamps: { nowMs: NOW_MS, beforeMaxMs, afterMaxMs } };
+  return { ...LAX, timestamps: { nowMs: NOW_MS, beforeMaxMs, afterMaxMs } };
 }
 
 function at(...timestamps: number[]): Buffer {
@@ -89,7 +89,7 @@ describe("validateRecords with records that violate the topic's rules", () => {
       records: keys.map((key) => ({ key, value })),
       timestampMs: NOW_MS,
     });
-    const run = (): unknown => validate(batch, { needsKey: true, timestamps: null });
+    const run = (): unknown => validate(batch, { ...LAX, needsKey: true });
     expect(recordErrorsOf(run)).toEqual({ name: "INVALID_RECORD", indexes: [1, 3] });
   });
 

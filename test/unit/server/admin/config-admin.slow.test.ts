@@ -10,7 +10,7 @@ import type { RecordedResponse } from "./kafka-configs/record.ts";
 
 /** Kafka's recorded responses, in the order of CASES. */
 const RECORDED = gunzipSync(
-  readFileSync("test/unit/server/admin/kafka-configs/kafka-4.3.1.jsonl.gz"),
+  readFileSync("test/unit/server/admin/kafka-configs/kafka-4.4.0.jsonl.gz"),
 )
   .toString()
   .trim()
@@ -120,13 +120,6 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
     why: "it is a client error, not a server error",
     ours: withError({ errorCode: INVALID_REQUEST, errorMessage: "Unknown operations type 9" }),
   },
-  "an unknown operation on a logger": {
-    why: "it is a client error, not a server error",
-    ours: withError({
-      errorCode: INVALID_REQUEST,
-      errorMessage: "Unknown operation type 9 is not allowed for the BROKER_LOGGER resource",
-    }),
-  },
   "an unknown key of a broker": {
     why: "a misspelled durability config must not be accepted",
     ours: withError({
@@ -168,7 +161,7 @@ function withoutOwnKeys(response: unknown): unknown {
   );
 }
 
-describe("config APIs compared with responses recorded from Kafka 4.3.1", () => {
+describe("config APIs compared with responses recorded from Kafka 4.4.0", () => {
   test("return the same responses, apart from the intentional differences", async () => {
     const node = await ConfigNode.start();
     // Kafka's storage format tool sets this cluster-wide default; Holdfast does not.

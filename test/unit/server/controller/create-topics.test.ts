@@ -261,7 +261,7 @@ describe("CreateTopics", () => {
     const entries = response[0]!.configs!;
     const names = entries.map(({ name }) => name);
     expect(names).toEqual([...names].sort());
-    expect(entries).toHaveLength(33);
+    expect(entries).toHaveLength(37);
     const plain = { readOnly: false, isSensitive: false };
     expect(entries).toContainEqual({ ...plain, name: "retention.ms", value: "5", configSource: 1 });
     expect(entries).toContainEqual({

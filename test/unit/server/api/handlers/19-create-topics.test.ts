@@ -32,7 +32,7 @@ test.each([2, 3, 4, 5, 6, 7])("v%i returns a result for every topic", async (ver
     numPartitions: version >= 5 ? 3 : -1,
     replicationFactor: version >= 5 ? 1 : -1,
   });
-  expect(created!.configs ?? []).toHaveLength(version >= 5 ? 33 : 0);
+  expect(created!.configs ?? []).toHaveLength(version >= 5 ? 37 : 0);
   expect(rejected).toMatchObject({ name: "a b", errorCode: 17, numPartitions: -1 });
 });
 

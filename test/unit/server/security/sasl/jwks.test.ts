@@ -6,6 +6,7 @@ import { Jwks, MIN_RELOAD_INTERVAL_MS } from "../../../../../src/server/security
 import { oauthBearerMechanism } from "../../../../../src/server/security/sasl/oauthbearer.ts";
 import { hostWithHeldLookups } from "../../../../support/held-lookups.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
+import type { JwtConfig } from "../../../../../src/server/config/sasl.ts";
 import { bearerMessage, SECRET, TokenIssuer } from "../../../../support/sasl/credentials.ts";
 import { until } from "../../../../support/until.ts";
 import { RecordingLogger } from "../../support/recording-logger.ts";
@@ -30,12 +31,15 @@ async function setUp() {
   const clock = new ManualClock();
   const logger = new RecordingLogger();
   const opened: Jwks[] = [];
-  const open = async (maxRetryBackoffMs = 0) => {
+  const open = async (maxRetryBackoffMs = 0, rules: Partial<JwtConfig> = {}) => {
     const config = { url, refreshMs: REFRESH_MS, retryBackoffMs: 100, maxRetryBackoffMs };
     const jwks = await Jwks.open({ clock, logger }, config);
     opened.push(jwks);
     const jwt = { audiences: [], issuer: null, subjectClaim: "client", clockSkewSeconds: 0 };
-    const exchange = oauthBearerMechanism(jwt, { clock, keyFor: jwks.keyFor });
+    const exchange = oauthBearerMechanism(
+      { ...jwt, allowsUnverifiedAudience: false, ...rules },
+      { clock, keyFor: jwks.keyFor },
+    );
     return async (issuer: TokenIssuer, aud?: string) => {
       const step = await exchange(bearerMessage(issuer.token({ client: "app", aud })));
       return step.kind === "success" && step.user === "app";
@@ -122,4 +126,12 @@ test.each([
 test("rejects a token with an audience if none is expected", async () => {
   const accepts = await (await setUp()).open();
   expect(await accepts(oldKey, "another-service")).toBe(false);
+});
+
+test("allow.unverified.audience accepts any audience, unless one is expected", async () => {
+  const { open } = await setUp();
+  const lax = await open(0, { allowsUnverifiedAudience: true });
+  expect([await lax(oldKey, "another-service"), await lax(oldKey)]).toEqual([true, true]);
+  const strict = await open(0, { allowsUnverifiedAudience: true, audiences: ["kafka"] });
+  expect(await strict(oldKey, "another-service")).toBe(false);
 });
