@@ -22,15 +22,6 @@ const CONFIG = {
   "group.consumer.max.session.timeout.ms": TIMEOUT_MS,
 };
 
-/**
- * Holdfast's errors for a malformed classic subscription or assignment, by step. Kafka responds with
- * UNKNOWN_SERVER_ERROR, as docs/reference/differences.md states.
- */
-const SPECIFIC_ERRORS = {
-  "mixed 3: JoinGroup": "INCONSISTENT_GROUP_PROTOCOL",
-  "malformed-assignment 3: heartbeat of a": "GROUP_ID_NOT_FOUND",
-};
-
 /** A broker that has run the scripts. */
 interface Side {
   readonly port: number;
@@ -80,7 +71,6 @@ async function runScripts({ port }: { readonly port: number }): Promise<Side> {
 test.each(Object.keys(SCRIPTS))("%s: the responses are the same as Kafka's", (groupId) => {
   const steps = [...kafka.probe.outcomes.keys()].filter((step) => step.startsWith(`${groupId} `));
   const differences = steps
-    .filter((step) => !(step in SPECIFIC_ERRORS))
     .map((step) => ({
       step,
       kafka: kafka.probe.outcomes.get(step),
@@ -89,11 +79,6 @@ test.each(Object.keys(SCRIPTS))("%s: the responses are the same as Kafka's", (gr
     .filter((outcomes) => outcomes.kafka !== outcomes.holdfast);
   expect(steps).not.toEqual([]);
   expect(differences).toEqual([]);
-});
-
-test.each(Object.entries(SPECIFIC_ERRORS))("%s fails with %s, unlike on Kafka", (step, error) => {
-  expect(kafka.probe.outcomes.get(step)).toContain("UNKNOWN_SERVER_ERROR");
-  expect(holdfast.probe.outcomes.get(step)).toContain(error);
 });
 
 test.each([
