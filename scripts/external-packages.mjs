@@ -2,13 +2,7 @@
 // The npm package depends on only these, and the Docker image and the engine directory carry only these.
 import { execFileSync } from "node:child_process";
 
-export const EXTERNAL_PACKAGES = [
-  "@bokuweb/zstd-wasm",
-  "@node-rs/crc32",
-  "crc-32",
-  "lz4-napi",
-  "uplot",
-];
+export const EXTERNAL_PACKAGES = ["@node-rs/crc32", "crc-32", "lz4-napi", "uplot"];
 
 /** Returns the installed folders of the external packages and of their dependencies, direct and indirect. */
 export function externalFolders() {

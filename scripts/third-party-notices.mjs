@@ -1,15 +1,13 @@
 // Collects the licenses of the bundled packages, which must accompany every copy of their code.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 
 /** The folders of the bundled packages, as JSON. The bundle script writes it last, and the SBOM is made from it. */
 export const BUNDLED_PACKAGES_FILE = "dist/bundled-packages.json";
 
 /**
- * The license texts that packages lack, in a folder for each package's name. @bokuweb/zstd-wasm only names its two
- * licenses: MIT, of which this is the standard text, and that of Zstandard, which it contains as WebAssembly. With
- * protobufjs come Google's .proto files (see generate-built-in-protos.mjs).
+ * The license texts that packages lack, in a folder for each package's name. With protobufjs come
+ * Google's .proto files (see generate-built-in-protos.mjs).
  */
 const MISSING_TEXTS = join(import.meta.dirname, "licenses");
 
@@ -21,15 +19,10 @@ export function packageFoldersOf(files) {
   return [...new Set(folders)].sort();
 }
 
-/**
- * Returns the text of the notices file for the bundled packages in the given folders. The archive, the wheel, the Maven
- * engine and the image also carry the external packages, so it includes those of them that lack their own texts.
- */
+/** Returns the text of the notices file for the bundled packages in the given folders. */
 export function thirdPartyNotices(folders) {
-  const external = EXTERNAL_PACKAGES.filter((name) => existsSync(join(MISSING_TEXTS, name)));
-  const all = [...folders, ...external.map((name) => join("node_modules", name))];
-  const notices = new Set(all.map(noticeOf));
-  const introduction = "Holdfast contains or loads code from the following packages.";
+  const notices = new Set(folders.map(noticeOf));
+  const introduction = "Holdfast contains code from the following packages.";
   return `${[introduction, ...[...notices].sort()].join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
 }
 

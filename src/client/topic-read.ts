@@ -161,9 +161,9 @@ export class TopicRead<Item> {
       const batches: Item[][] = [];
       let freeBytes = this.#freeBytes;
       let nextOffset = offset;
-      const visit = async (batch: ReadBatch): Promise<void> => {
+      const visit = (batch: ReadBatch): void => {
         if (freeBytes < 0) return;
-        const items = (await recordsOf(batch)).map((record) => this.#itemOf(view, record));
+        const items = recordsOf(batch).map((record) => this.#itemOf(view, record));
         freeBytes -= Buffer.byteLength(JSON.stringify(items));
         nextOffset = batch.nextOffset;
         batches.push(items);

@@ -45,12 +45,12 @@ async function simulate(options: SimOptions): Promise<void> {
 }
 
 /** Runs as a worker process: executes the seeds that the parent process sends. */
-async function serve([workloadName = "data", once]: readonly string[]): Promise<void> {
+function serve([workloadName = "data", once]: readonly string[]): void {
   const workload = must(
     WORKLOADS[workloadName],
     "the parent process has checked the workload's name",
   );
-  const options = { offload: await InlineOffload.open(), isOnce: once === "true" };
+  const options = { offload: new InlineOffload(), isOnce: once === "true" };
   // Warm up first. Otherwise lazily loaded modules would take real time in the first run only.
   const isWarm = runNodeSeed({ seed: 0, offload: options.offload });
   serveTasks(({ seed }: { seed: number }) => isWarm.then(() => checkSeed(workload, seed, options)));
@@ -70,5 +70,5 @@ function invalid(message: string): ClusterError {
 
 ignoreClosedOutput();
 const [role, ...work] = process.argv.slice(2);
-if (role === WORKER) await serve(work);
+if (role === WORKER) serve(work);
 else await runCommandLine(simCommand().action(simulate), process.argv.slice(2));

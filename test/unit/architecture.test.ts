@@ -203,7 +203,7 @@ describe("architecture", () => {
       // An allowlist, so that a new module is noticed. These only compute, and
       // node:module only loads CRC-32C and codecs. The libraries for schemas are given texts, never paths.
       const pure =
-        /^(\.|node:(buffer|crypto|module|util|zlib)$|crc-32|@node-rs\/crc32|@bokuweb\/zstd-wasm|hysnappy|lz4-napi|@hyperjump\/json-pointer|avsc|protobufjs|ajv)/;
+        /^(\.|node:(buffer|crypto|module|util|zlib)$|crc-32|@node-rs\/crc32|hysnappy|lz4-napi|@hyperjump\/json-pointer|avsc|protobufjs|ajv)/;
       const wrong = loaded.flatMap(({ path, imports }) =>
         imports.filter((each) => !pure.test(each)).map((each) => `${path} imports ${each}`),
       );

@@ -4,5 +4,4 @@ import { InlineOffload } from "../../server/process/offload.ts";
 import { simulateGroup } from "../../sim/workloads/matrix/run.ts";
 import { serveTasks } from "../common/worker-pool.ts";
 
-const opening = InlineOffload.open();
-serveTasks(async (task: GroupTask) => simulateGroup(task, await opening));
+serveTasks((task: GroupTask) => simulateGroup(task, new InlineOffload()));

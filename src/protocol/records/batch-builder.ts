@@ -28,7 +28,7 @@ export interface NewBatch {
   readonly baseSequence?: number;
   readonly isTransactional?: boolean;
   readonly isControl?: boolean;
-  /** The compression codec. zstd requires `loadCodec("zstd")` first. */
+  /** The compression codec. */
   readonly compression?: CompressionType;
 }
 

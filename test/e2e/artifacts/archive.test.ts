@@ -47,7 +47,7 @@ describe("the contents", () => {
     expect(readFileSync(join(root, "runtime/LICENSE"), "utf8")).toMatch(/^Node\.js is licensed/);
     // The wheel and the Maven engine carry the same file.
     expect(readFileSync(join(root, "THIRD-PARTY-NOTICES.txt"), "utf8")).toMatch(
-      /^@bokuweb\/zstd-wasm .*\n\nMIT License\n[^]*^For Zstandard software$/m,
+      /^fastify .*\n\nMIT License$/m,
     );
   });
 

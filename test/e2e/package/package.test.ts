@@ -85,7 +85,6 @@ describe("the tarball", () => {
   test("depends only on the packages that are not bundled, and can be published", async () => {
     const manifest = await readJson<Manifest>(join(installed, "package.json"));
     expect(Object.keys(manifest.dependencies)).toEqual([
-      "@bokuweb/zstd-wasm",
       "@node-rs/crc32",
       "crc-32",
       "lz4-napi",
@@ -128,7 +127,7 @@ describe("the tarball", () => {
     const notices = await readFile(join(installed, "dist/bin/THIRD-PARTY-NOTICES.txt"), "utf8");
     const licensed = notices.split(/^-{80}$/m).filter((notice) => notice.includes("Copyright"));
     expect(licensed.map((notice) => notice.trim().split(" ")[0])).toEqual(
-      expect.arrayContaining(["fastify", "pino", "zod", "commander", "@bokuweb/zstd-wasm"]),
+      expect.arrayContaining(["fastify", "pino", "zod", "commander"]),
     );
   });
 

@@ -19,7 +19,7 @@ export const PARTITION = {
   partitionIndex: 0,
   topicId: "8hec4NjbRFyZI-UyG1rX7Q" as Uuid,
 };
-export const offload = await InlineOffload.open();
+export const offload = new InlineOffload();
 
 /** The ports for one start of the storage layer on in-memory files. */
 export class Machine {

@@ -41,7 +41,7 @@ export interface Setup {
 export const NODE_ID = 1;
 export const CLUSTER_ID = "cluster";
 
-const OFFLOAD = await InlineOffload.open();
+const OFFLOAD = new InlineOffload();
 const CLEANER = {
   backoffMs: 15_000,
   dedupeBufferBytes: 1 << 20,

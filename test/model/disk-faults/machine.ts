@@ -165,7 +165,7 @@ export class Machine {
     const { clock, disk, reserveBytes } = this;
     const logger = SILENT_LOGGER;
     const random = new SeededRandom(this.#processCount);
-    const offload = await InlineOffload.open();
+    const offload = new InlineOffload();
     const closers: (() => Promise<void>)[] = [];
     try {
       const manager = await LogManager.open(

@@ -11,11 +11,10 @@ import { Tally } from "./tally.ts";
 import { type Group, loadGroups } from "./vectors.ts";
 
 let groups: readonly Group[] = [];
-let offload: InlineOffload | null = null;
+const offload = new InlineOffload();
 
-beforeAll(async () => {
+beforeAll(() => {
   groups = loadGroups();
-  offload = await InlineOffload.open();
 });
 
 describe("fuzzer", () => {
@@ -31,16 +30,11 @@ describe("fuzzer", () => {
 
   test("finds no violation in a short run over record batches", async () => {
     const tally = new Tally();
-    await fuzzBatches(
-      loadBatches(),
-      tally,
-      must(offload, "beforeAll must have opened the offload"),
-      {
-        seed: "short",
-        start: 0,
-        count: 1000,
-      },
-    );
+    await fuzzBatches(loadBatches(), tally, offload, {
+      seed: "short",
+      start: 0,
+      count: 1000,
+    });
     expect(tally.violations).toEqual([]);
     expect(tally.outcomes.get("batch: accepted from a client")).toBeGreaterThan(50);
     expect(tally.outcomes.get("records: read")).toBeGreaterThan(100);

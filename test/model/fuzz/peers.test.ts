@@ -26,7 +26,7 @@ const MESSAGE_COUNT = 3_000;
 const RUNS = ["first", "second", "third"];
 
 /** Creates three voters and a broker-only node, whose services the test can call directly. */
-async function setUp(random: Random) {
+function setUp(random: Random) {
   const services = new Map<string, ReadonlyMap<string, RpcService>>();
   const wrapPorts = (ports: Ports): Ports => ({
     ...ports,
@@ -48,7 +48,7 @@ async function setUp(random: Random) {
     mayFailToStart: false,
     stallOneIn: null,
   };
-  const world = createWorld(plan, random, { offload: await InlineOffload.open(), wrapPorts });
+  const world = createWorld(plan, random, { offload: new InlineOffload(), wrapPorts });
 
   const send = (node: ClusterNode, service: string, from: ReplicaKey, message: Buffer): void => {
     const brokerEpoch = world.reference.image.brokers.get(from.nodeId)?.brokerEpoch ?? 1;
@@ -87,7 +87,7 @@ describe("the controller port", { timeout: 120_000 }, () => {
     "keeps its leader and epoch whatever a non-member sends (%s run)",
     async (run) => {
       const random = new SeededRandom(`non-member ${run}`);
-      const { world, fuzz } = await setUp(random);
+      const { world, fuzz } = setUp(random);
       await runScript(world, random, async () => {
         const leaders = () => world.nodes.map(({ process }) => process!.raft!.leader);
         const before = leaders();
@@ -104,7 +104,7 @@ describe("the controller port", { timeout: 120_000 }, () => {
 
   test("elects a leader, also after a restart, when a forged vote carries the last epoch", async () => {
     const random = new SeededRandom("last epoch");
-    const { world, send, restartAll } = await setUp(random);
+    const { world, send, restartAll } = setUp(random);
     await runScript(world, random, async () => {
       const leader = world.leader!;
       const { voters, leaderEpoch } = leader.process!.raft!.quorum;
@@ -127,7 +127,7 @@ describe("the controller port", { timeout: 120_000 }, () => {
   ])("under %s that claim to come from a voter", (name, isTarget) => {
     test.each(RUNS)("lets no node crash or fail to restart (%s run)", async (run) => {
       const random = new SeededRandom(`${name} ${run}`);
-      const { world, fuzz, restartAll } = await setUp(random);
+      const { world, fuzz, restartAll } = setUp(random);
       await runScript(world, random, async () => {
         // The invariants assume honest voters, so only crashes count from here on.
         vi.spyOn(world.result, "check").mockImplementation(ignore);

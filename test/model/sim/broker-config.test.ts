@@ -6,7 +6,7 @@ import { runScript, threeNodes } from "./support/three-nodes.ts";
 describe("broker configs", { timeout: 60_000 }, () => {
   test("an isolated broker is fenced after broker.session.timeout.ms", async () => {
     const random = new SeededRandom("session timeout");
-    const world = await threeNodes(random, { config: { "broker.session.timeout.ms": "20000" } });
+    const world = threeNodes(random, { config: { "broker.session.timeout.ms": "20000" } });
     await runScript(world, random, async () => {
       // `world.leader` is the active controller, and `world.reference.image` the committed metadata.
       const broker = world.brokers.find((node) => node !== world.leader)!;

@@ -24,7 +24,7 @@ test.each([1, 3])(
       .slice(0, nodeCount)
       .map((nodeId) => ({ nodeId, isBroker: true, isController: true }));
     const topic = { name: PARTITION.topic, partitionCount: 1, replicationFactor: nodeCount };
-    const world = await threeNodes(random, { nodes, topics: [{ ...topic, config: {} }] });
+    const world = threeNodes(random, { nodes, topics: [{ ...topic, config: {} }] });
     const logs = () => world.brokers.map((node) => world.replica(node, PARTITION)!.log);
     await runScript(world, random, async () => {
       const copied = batch();

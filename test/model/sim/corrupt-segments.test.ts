@@ -23,7 +23,7 @@ test("the simulator corrupts a segment again before its time index is rebuilt", 
     "log.flush.offset.checkpoint.interval.ms": "100",
     "log.initial.task.delay.ms": "0",
   };
-  const world = await threeNodes(random, { config, mayLogErrors: true });
+  const world = threeNodes(random, { config, mayLogErrors: true });
   const checks = checkReplicas(world);
   await runScript(world, random, async () => {
     const leader = must(world.partitionLeader(PARTITION), "the partition has a leader");

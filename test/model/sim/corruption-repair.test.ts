@@ -1,4 +1,4 @@
-import { beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { batchSizeBytes } from "../../../src/protocol/records/batch.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
@@ -6,10 +6,7 @@ import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { type DataScript, runDataSeed } from "../../sim/workloads/data/run.ts";
 
-let offload: InlineOffload;
-beforeAll(async () => {
-  offload = await InlineOffload.open();
-});
+const offload = new InlineOffload();
 
 const PARTITION = { topic: "orders", partitionIndex: 0 };
 

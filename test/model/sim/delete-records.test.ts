@@ -70,7 +70,7 @@ test.each([
 ])(
   "an acknowledged DeleteRecords survives when %s and another broker becomes leader: seed %i",
   async (fault, seed) => {
-    const world = await threeNodes(new SeededRandom(`deletions-${seed}`));
+    const world = threeNodes(new SeededRandom(`deletions-${seed}`));
     let startOffset = -1;
     await driveWorld(world, new SeededRandom(seed), async () => {
       await formCluster(world, new SeededRandom(seed));

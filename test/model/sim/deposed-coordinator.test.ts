@@ -202,7 +202,7 @@ test("a client cannot write a record that the next coordinator would fail to loa
 async function play(script: (scene: Scene) => Promise<void>, config = {}): Promise<void> {
   const random = new SeededRandom("deposed coordinator");
   const placed = { partitionCount: 1, replicationFactor: 3, config: {}, replicas: [1, 2, 3] };
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [1, 2, 3, 4, 5].map((nodeId) => ({
       nodeId,
       isBroker: nodeId !== 4,

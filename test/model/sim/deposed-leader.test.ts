@@ -110,7 +110,7 @@ describe.each([
     "responds NOT_LEADER_OR_FOLLOWER during the network partition and while it heals: seed %i",
     async (seed) => {
       const random = new SeededRandom(`deposed leader ${seed}`);
-      const world = await threeNodes(random);
+      const world = threeNodes(random);
       const errors = new Set<ErrorName>();
       await runScript(world, random, async () => {
         const client = new ClusterClient(world.clientWorld("client"), "client");

@@ -5,9 +5,8 @@ import type { Random } from "../../../src/base/random.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { type NodeRunResult, runNodeSeed } from "../../sim/workloads/node/run.ts";
 
-let offload: InlineOffload;
+const offload = new InlineOffload();
 beforeAll(async () => {
-  offload = await InlineOffload.open();
   // Warm-up run: loads the lazily imported modules, so that no later run waits for an import.
   await runNodeSeed({ seed: 0, offload });
 });

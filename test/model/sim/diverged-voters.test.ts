@@ -36,7 +36,7 @@ async function loseNextLeader(world: ClusterWorld): ReturnType<typeof nextLeader
 describe("after leaders have failed before replicating", { timeout: 60_000 }, () => {
   test("a follower truncates although its log lacks the diverging epoch", async () => {
     const random = new SeededRandom("missing epoch");
-    const world = await threeNodes(random, { config: {}, topics: [] });
+    const world = threeNodes(random, { config: {}, topics: [] });
     await runScript(world, random, async () => {
       const first = must(world.leader, "the quorum has a leader");
       first.kill();
@@ -61,7 +61,7 @@ describe("after leaders have failed before replicating", { timeout: 60_000 }, ()
   ])("an observer that blocks the election runs itself, if it is %s", async (name, isBroker) => {
     const random = new SeededRandom(name);
     const nodes = [...DEFAULT_PLAN.nodes, { nodeId: 4, isBroker, isController: true }];
-    const world = await threeNodes(random, {
+    const world = threeNodes(random, {
       nodes,
       isQuorumDynamic: true,
       config: {},

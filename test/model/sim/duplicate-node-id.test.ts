@@ -28,9 +28,9 @@ const UNWATCHED: NodeWatcher = {
   onStartFailure: ignore,
 };
 
-async function duplicateOf(world: ClusterWorld, nodeId: number): Promise<ClusterNode> {
+function duplicateOf(world: ClusterWorld, nodeId: number): ClusterNode {
   const { clock, net, rpc, trace, plan } = world;
-  const offload = await InlineOffload.open();
+  const offload = new InlineOffload();
   const config = { listeners: "PLAINTEXT://127.0.0.1:19092,CONTROLLER://duplicate:9093" };
   return new Duplicate(
     { clock, net, rpc, trace, offload, watcher: UNWATCHED, random: new SeededRandom("duplicate") },
@@ -47,8 +47,8 @@ describe.each([
     ["a follower", 2],
   ])("of %s does not take its seat", async (_role, nodeId) => {
     const random = new SeededRandom(name);
-    const world = await threeNodes(random, { config });
-    const duplicate = await duplicateOf(world, nodeId);
+    const world = threeNodes(random, { config });
+    const duplicate = duplicateOf(world, nodeId);
     await runScript(world, random, async () => {
       expect(world.leader?.id).toBe(1);
       const seats = () => [world.voters.committed, world.reference.image.controllers.get(nodeId)];
@@ -74,8 +74,8 @@ describe.each([
 
   test("of a voter does not take its seat before the leader has reconnected to that voter", async () => {
     const random = new SeededRandom(name);
-    const world = await threeNodes(random, { config });
-    const duplicate = await duplicateOf(world, 2);
+    const world = threeNodes(random, { config });
+    const duplicate = duplicateOf(world, 2);
     await runScript(world, random, async () => {
       const voter = world.node(2);
       const before = world.voters.committed;

@@ -22,7 +22,7 @@ const { topic, partitionIndex } = PARTITION;
 async function run(name: string, script: (world: ClusterWorld) => Promise<void>): Promise<void> {
   const random = new SeededRandom(name);
   const config = { "min.insync.replicas": "2", "flush.messages": "1" };
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [1, 2, 3, 4].map((nodeId) => ({
       nodeId,
       isBroker: nodeId < 4,

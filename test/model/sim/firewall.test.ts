@@ -39,7 +39,7 @@ async function withNode(
   script: (world: ClusterWorld, node: ClusterNode) => Promise<void>,
 ): Promise<void> {
   const random = new SeededRandom("firewall");
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes,
     config: { "replica.lag.time.max.ms": "4000", "min.insync.replicas": "1", ...config },
     topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config: {} }],

@@ -22,7 +22,7 @@ async function run(
 ): Promise<void> {
   const random = new SeededRandom("full disk");
   const config = { "min.insync.replicas": `${minIsr}` };
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     hasSecondDisk: false,
     mayLogErrors: true,
     topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config }],

@@ -15,7 +15,7 @@ test(
   "the groups workload reaches every situation that it aims for",
   { timeout: 600_000 },
   async () => {
-    const offload = await InlineOffload.open();
+    const offload = new InlineOffload();
     const missing = new Set(Object.keys(emptyCoverage()));
     for (let seed = 1; seed <= MAX_SEED && missing.size > 0; seed += 1) {
       const { findings, coverage } = await runGroupSeed({ seed, offload });
@@ -31,7 +31,7 @@ test(
   { timeout: 60_000 },
   async () => {
     const random = new SeededRandom("inherited regex");
-    const world = await threeNodes(random);
+    const world = threeNodes(random);
     const client = new RetryingClient(world.clientWorld("test"), "test");
     const heartbeat = (memberId: string, fields: Partial<ConsumerGroupHeartbeatRequest>) =>
       client.send({

@@ -20,7 +20,7 @@ async function findingsAfter(
   config: Record<string, string> = {},
 ): Promise<readonly string[]> {
   const random = new SeededRandom("idle cluster");
-  const world = await threeNodes(random, { nodes: NODES, topics: [], config });
+  const world = threeNodes(random, { nodes: NODES, topics: [], config });
   const findings = collectFindings(world, "idle-cluster-stays-unfenced");
   const schedule = new FaultSchedule(world, { faults: {} }, random);
   await runScript(world, random, () =>

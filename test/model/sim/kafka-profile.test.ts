@@ -124,7 +124,7 @@ async function run(profile: Profile, script: (world: ClusterWorld) => Promise<vo
   const random = new SeededRandom("kafka profile");
   const config = { "min.insync.replicas": "1", "unclean.leader.election.enable": "true" };
   const topic = { partitionCount: 1, replicationFactor: 3, replicas: [1, 2, 3], config };
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [1, 2, 3, 4].map((id) => ({ nodeId: id, isBroker: id < 4, isController: id === 4 })),
     hasSecondDisk: false,
     mayLogErrors: true,

@@ -10,7 +10,7 @@ const PREFERRED = 0;
 
 test("a fetch that is waiting during a leader change returns the new leader (KIP-951)", async () => {
   const random = new SeededRandom("leader hints");
-  const world = await threeNodes(random);
+  const world = threeNodes(random);
   const { topic, partitionIndex } = PARTITION;
   await runScript(world, random, async () => {
     const client = new ClusterClient(world.clientWorld("consumer"), "consumer");

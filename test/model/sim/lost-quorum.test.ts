@@ -29,7 +29,7 @@ test("listing reassignments without a quorum needs Describe on the cluster", OPT
  */
 async function listWithoutQuorum({ isAllowed }: { readonly isAllowed: boolean }): Promise<unknown> {
   const random = new SeededRandom("lost quorum");
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     config: {
       "authorizer.class.name": STANDARD_AUTHORIZER,
       "allow.everyone.if.no.acl.found": "true",

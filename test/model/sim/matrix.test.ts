@@ -1,4 +1,4 @@
-import { beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { groupsOf, selectCells } from "../../../src/lab/matrix/grid.ts";
 import { hasLoss } from "../../../src/lab/matrix/results.ts";
@@ -8,10 +8,7 @@ import { type SimulatedRun, simulateGroup } from "../../../src/sim/workloads/mat
 const TIMEOUT = { timeout: 240_000 };
 const MAX_SEEDS = 10;
 
-let offload: InlineOffload;
-beforeAll(async () => {
-  offload = await InlineOffload.open();
-});
+const offload = new InlineOffload();
 
 /** Runs the groups that contain a cell, and asserts that they have no violations. */
 async function run(

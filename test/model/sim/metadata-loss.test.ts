@@ -36,7 +36,7 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
     ["its whole disk", /./],
   ])("does not help a stale voter to be elected after losing %s", async (name, pattern) => {
     const random = new SeededRandom(name);
-    const world = await threeNodes(random, { mayLogErrors: true, hasSecondDisk: false });
+    const world = threeNodes(random, { mayLogErrors: true, hasSecondDisk: false });
     await runScript(world, random, async () => {
       const leader = must(world.leader, "the quorum has a leader");
       const [stale, amnesiac] = world.nodes.filter((node) => node !== leader);
@@ -63,7 +63,7 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
 
   test("is not elected with a stale log whose last batch has a corrupt epoch", async () => {
     const random = new SeededRandom("corrupt epoch");
-    const world = await threeNodes(random, { config: {}, hasSecondDisk: false });
+    const world = threeNodes(random, { config: {}, hasSecondDisk: false });
     await runScript(world, random, async () => {
       const leader = must(world.leader, "the quorum has a leader");
       const stale = world.nodes.find((node) => node !== leader)!;
@@ -94,7 +94,7 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
   test("names the remedy if a segment before the last one is corrupt", async () => {
     const random = new SeededRandom("older segment");
     const config = { "metadata.log.max.snapshot.interval.ms": "10000" };
-    const world = await threeNodes(random, { config });
+    const world = threeNodes(random, { config });
     await runScript(world, random, async () => {
       const node = world.node(1);
       await until(world, () => node.durableLog.snapshotEnd() > 0, "a snapshot to roll the log");
@@ -115,7 +115,7 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
   test("removes the segments below a missing one that a snapshot covers", async () => {
     const random = new SeededRandom("hole");
     const config = { "metadata.log.max.snapshot.interval.ms": "5000" };
-    const world = await threeNodes(random, { config });
+    const world = threeNodes(random, { config });
     await runScript(world, random, async () => {
       const node = world.node(1);
       const { durable } = node.disk;
@@ -147,7 +147,7 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
     ["the only voter, and has its log", 1, /quorum-formation|__cluster_metadata-0\/recovery-point/],
   ])("starts if it is %s", async (name, nodeId, pattern) => {
     const random = new SeededRandom(name);
-    const world = await threeNodes(random, { nodes: ONE_VOTER });
+    const world = threeNodes(random, { nodes: ONE_VOTER });
     await runScript(world, random, async () => {
       await lose(world.node(nodeId), pattern);
       await world.node(nodeId).start();

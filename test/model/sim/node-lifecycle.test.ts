@@ -14,7 +14,7 @@ import { runScript, threeNodes } from "./support/three-nodes.ts";
 describe("a node of a multi-node cluster", { timeout: 60_000 }, () => {
   test("logs no warning when all brokers create __consumer_offsets at once", async () => {
     const random = new SeededRandom("concurrent creation");
-    const world = await threeNodes(random);
+    const world = threeNodes(random);
     const warnings: string[] = [];
     await runScript(world, random, async () => {
       const cluster = new ClusterClient(world.clientWorld("finder"), "finder");
@@ -35,7 +35,7 @@ describe("a node of a multi-node cluster", { timeout: 60_000 }, () => {
 
   test("does not warn of a controlled shutdown that is disabled", async () => {
     const random = new SeededRandom("uncontrolled shutdown");
-    const world = await threeNodes(random, { config: { "controlled.shutdown.enable": "false" } });
+    const world = threeNodes(random, { config: { "controlled.shutdown.enable": "false" } });
     const warnings: string[] = [];
     await runScript(world, random, async () => {
       world.observer = { onWarning: (text) => warnings.push(text) };
@@ -54,8 +54,8 @@ describe("a node of a multi-node cluster", { timeout: 60_000 }, () => {
       isBroker: nodeId < 4,
       isController: nodeId === 4,
     }));
-    const world = await threeNodes(random, { nodes });
-    const offload = await InlineOffload.open();
+    const world = threeNodes(random, { nodes });
+    const offload = new InlineOffload();
     await runScript(world, random, async () => {
       const node = world.node(3);
       node.kill();

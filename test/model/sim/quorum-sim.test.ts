@@ -3,9 +3,8 @@ import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { RULES } from "../../../src/sim/runtime/check-result.ts";
 import { type QuorumRunResult, runQuorumSeed } from "../../sim/workloads/quorum/run.ts";
 
-let offload: InlineOffload;
+const offload = new InlineOffload();
 beforeAll(async () => {
-  offload = await InlineOffload.open();
   // Warm-up run: loads the lazily imported modules, so that no later run waits for an import.
   await runQuorumSeed({ seed: 0, offload });
 });

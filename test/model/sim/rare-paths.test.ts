@@ -32,7 +32,7 @@ async function run(
 ): Promise<void> {
   const random = new SeededRandom("rare paths");
   const config = { "min.insync.replicas": "2", "flush.messages": "1", ...topicConfig };
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [1, 2, 3, 4].map((id) => ({ nodeId: id, isBroker: id < 4, isController: id === 4 })),
     topics: [{ name: topic, partitionCount: 1, replicationFactor: 3, config }],
     hasSecondDisk: false,

@@ -48,7 +48,7 @@ async function append(world: ClusterWorld, requiredAcks: -1 | 1 = -1): Promise<v
 describe("the broker", { timeout: 60_000 }, () => {
   test("finishes starting when a single-node cluster is stopped during startup", async () => {
     const random = new SeededRandom("stop during startup");
-    const world = await threeNodes(random, {
+    const world = threeNodes(random, {
       nodes: [{ nodeId: 1, isBroker: true, isController: true }],
       topics: [],
       mayFailToStart: false,
@@ -69,7 +69,7 @@ describe("the broker", { timeout: 60_000 }, () => {
 
   test("responds NOT_CONTROLLER to requests that reach a controller before it has opened its log", async () => {
     const random = new SeededRandom("request during startup");
-    const world = await threeNodes(random, { nodes: SEPARATE_CONTROLLER });
+    const world = threeNodes(random, { nodes: SEPARATE_CONTROLLER });
     const controller = world.node(4);
     const earlyOutcomes: ControlResponse["outcome"][] = [];
     world.observer = {
@@ -114,7 +114,7 @@ describe("the broker", { timeout: 60_000 }, () => {
 
   test("with its own metadata.log.dir rejoins the quorum from an epoch that the voters lack", async () => {
     const random = new SeededRandom("separate metadata directory");
-    const world = await threeNodes(random, {
+    const world = threeNodes(random, {
       nodes: SEPARATE_CONTROLLER,
       topics: [],
       hasSecondDisk: true,
@@ -142,7 +142,7 @@ describe("the broker", { timeout: 60_000 }, () => {
 
   test("hands over a partition with a corrupt log as soon as a follower joins the ISR", async () => {
     const random = new SeededRandom("corrupt leader");
-    const world = await threeNodes(random, {
+    const world = threeNodes(random, {
       nodes: SEPARATE_CONTROLLER,
       hasSecondDisk: false,
       // Only a member of the ISR may take over.
@@ -196,7 +196,7 @@ describe("the broker", { timeout: 60_000 }, () => {
 describe("the simulator", { timeout: 60_000 }, () => {
   test("does not count a disk stall of the controller against fast failure detection", async () => {
     const random = new SeededRandom("stalled controller");
-    const world = await threeNodes(random, { nodes: SEPARATE_CONTROLLER });
+    const world = threeNodes(random, { nodes: SEPARATE_CONTROLLER });
     const stallMs = 3_000;
     let fencedAfterMs = 0;
     await runScript(world, random, async () => {
@@ -215,7 +215,7 @@ describe("the simulator", { timeout: 60_000 }, () => {
 
   test("does not rewind a consumer when a former leader's fetch response arrives late", async () => {
     const random = new SeededRandom("late fetch response");
-    const world = await threeNodes(random, {
+    const world = threeNodes(random, {
       nodes: SEPARATE_CONTROLLER,
       clients: { ...DEFAULT_CLIENT_CONFIG, requestTimeoutMs: 60_000 },
     });
@@ -262,7 +262,7 @@ describe("the simulator", { timeout: 60_000 }, () => {
 
   test("counts a record as committed if its leader resigns in the event that commits it", async () => {
     const random = new SeededRandom("commit and resign");
-    const world = await threeNodes(random);
+    const world = threeNodes(random);
     const checks = new ReplicaChecks(world);
     world.observer = checks;
     await runScript(world, random, async () => {

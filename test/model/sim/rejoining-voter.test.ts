@@ -26,7 +26,7 @@ async function run(
   nodes = DEFAULT_PLAN.nodes,
 ): Promise<void> {
   const random = new SeededRandom("rejoining voter");
-  const world = await threeNodes(random, { topics: [], config, nodes });
+  const world = threeNodes(random, { topics: [], config, nodes });
   await runScript(world, random, () => script(world, world.node(2)));
 }
 

@@ -88,7 +88,7 @@ describe("a partition with one replica", { timeout: 60_000 }, () => {
   ): Promise<void> {
     const random = new SeededRandom("replaced disk");
     const topics = [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 1, config: {} }];
-    const world = await threeNodes(random, { topics, config: {}, hasSecondDisk: false, ...plan });
+    const world = threeNodes(random, { topics, config: {}, hasSecondDisk: false, ...plan });
     await runScript(world, random, async () => {
       await write(world, ["a", "b"]);
       await script(world, leaderOf(world));

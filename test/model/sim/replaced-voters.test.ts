@@ -18,7 +18,7 @@ test.each([
   async (name, nodeId) => {
     const random = new SeededRandom(name);
     const config = { "controller.quorum.fetch.max.bytes": "1" };
-    const world = await threeNodes(random, { isQuorumDynamic: true, topics: [], config });
+    const world = threeNodes(random, { isQuorumDynamic: true, topics: [], config });
     const triggers = new Triggers(world.clock);
     world.observer = { afterEvent: () => triggers.afterEvent() };
     const operator = new Operator(world);

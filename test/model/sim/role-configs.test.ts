@@ -140,7 +140,7 @@ async function run(
   script: (world: ClusterWorld, warnings: readonly string[]) => Promise<void>,
 ): Promise<void> {
   const random = new SeededRandom("role configs");
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [
       ...[1, 2, 3].map((nodeId) => plannedNode(nodeId, files.brokers)),
       plannedNode(CONTROLLER_ID, files.controller),

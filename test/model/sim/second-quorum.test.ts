@@ -25,7 +25,7 @@ test.each([
   { timeout: 60_000 },
   async (name, plan, doAllCrash) => {
     const random = new SeededRandom(name);
-    const world = await threeNodes(random, plan);
+    const world = threeNodes(random, plan);
     const startFailures: string[] = [];
     // The world's checks know one quorum, so they watch only the other nodes.
     const watcher: NodeWatcher = {
@@ -37,7 +37,7 @@ test.each([
       onStartFailure: (_node, error) => void startFailures.push(String(error)),
     };
     const { clock, net, rpc, trace } = world;
-    const offload = await InlineOffload.open();
+    const offload = new InlineOffload();
     const founder = new ClusterNode(
       { clock, net, rpc, trace, offload, watcher, random: random.fork("founder") },
       nodeOptionsOf({ ...world.plan, config: ALONE }, world.plan.nodes[0]!),

@@ -17,7 +17,7 @@ describe("at 1 Mbit/s", { timeout: 60_000 }, () => {
     ["snapshot", { "metadata.log.max.record.bytes.between.snapshots": "100000" }],
   ])("a voter copies 1.5 MB of the metadata %s", async (_source, config) => {
     const random = new SeededRandom("slow links");
-    const world = await threeNodes(random, { config, topics: [] });
+    const world = threeNodes(random, { config, topics: [] });
     await runScript(world, random, async () => {
       const node = world.nodes.find((each) => each !== world.leader)!;
       node.kill();
@@ -39,7 +39,7 @@ describe("at 1 Mbit/s", { timeout: 60_000 }, () => {
       "log.segment.bytes": "4000000",
       "log.flush.interval.messages": "1",
     };
-    const world = await threeNodes(random, { config, hasSecondDisk: false, mayLogErrors: true });
+    const world = threeNodes(random, { config, hasSecondDisk: false, mayLogErrors: true });
     await runScript(world, random, async () => {
       const leader = world.partitionLeader(PARTITION)!;
       const partition = world.replica(leader, PARTITION);

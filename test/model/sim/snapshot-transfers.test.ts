@@ -25,7 +25,7 @@ async function withFollower(
   script: (world: ClusterWorld, node: ClusterNode) => Promise<void>,
 ): Promise<void> {
   const random = new SeededRandom("snapshot transfers");
-  const world = await threeNodes(random, { config: CONFIG, topics: [], hasSecondDisk: false });
+  const world = threeNodes(random, { config: CONFIG, topics: [], hasSecondDisk: false });
   await runScript(world, random, async () => {
     const node = world.nodes.find((each) => each !== world.leader)!;
     await script(world, node);

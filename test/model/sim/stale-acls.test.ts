@@ -59,7 +59,7 @@ test(
 /** Runs the script on brokers 1 to 3, which have a separate controller and allow everything at first. */
 async function run(script: (world: ClusterWorld) => Promise<void>): Promise<void> {
   const random = new SeededRandom("stale ACLs");
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [1, 2, 3, 4].map((id) => ({ nodeId: id, isBroker: id < 4, isController: id === 4 })),
     config: {
       "authorizer.class.name": STANDARD_AUTHORIZER,

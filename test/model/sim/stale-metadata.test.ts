@@ -18,7 +18,7 @@ test(
   { timeout: 60_000 },
   async () => {
     const random = new SeededRandom("slow metadata log");
-    const world = await threeNodes(random, {
+    const world = threeNodes(random, {
       nodes: NODES,
       topics: [PARTITION, OTHER].map(({ topic }) => ({ name: topic, ...PLACED })),
       config: {},
@@ -60,7 +60,7 @@ test.for([
   "a broker is elected while its metadata disk is $disk (failure handling: $handling, replaced: $isReplaced)",
   async ({ disk, handling, isReplaced }) => {
     const random = new SeededRandom("unaware leader");
-    const world = await threeNodes(random, {
+    const world = threeNodes(random, {
       nodes: NODES,
       topics: [{ name: PARTITION.topic, ...PLACED }],
       config: { "holdfast.failure.handling": handling, "min.insync.replicas": "2" },

@@ -18,7 +18,7 @@ test.for([
   async ({ code, mayFailToStart, rules }) => {
     const random = new SeededRandom("start failure");
     const plan = { ...DEFAULT_PLAN, hasSecondDisk: false, mayFailToStart };
-    const world = createWorld(plan, random, { offload: await InlineOffload.open() });
+    const world = createWorld(plan, random, { offload: new InlineOffload() });
     const { findings, events } = await driveWorld(world, random, async () => {
       const node = world.node(1);
       world.start(node);

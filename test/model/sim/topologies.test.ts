@@ -44,7 +44,7 @@ describe("a cluster", { timeout: 60_000 }, () => {
     ],
   ])("replicates before and after a restart if %s", async (name, plan) => {
     const random = new SeededRandom(name);
-    const world = await threeNodes(random, plan);
+    const world = threeNodes(random, plan);
     await runScript(world, random, async () => {
       await appendWithAcksAll(world);
       world.node(1).kill();
@@ -55,7 +55,7 @@ describe("a cluster", { timeout: 60_000 }, () => {
 
   test("logs an unreachable voter with the config that supplied its address", async () => {
     const random = new SeededRandom("unreachable voter");
-    const world = await threeNodes(random, {});
+    const world = threeNodes(random, {});
     const warnings: string[] = [];
     world.observer = { onWarning: (text) => void warnings.push(text) };
     await runScript(world, random, async () => {

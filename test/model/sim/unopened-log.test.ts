@@ -1,13 +1,10 @@
-import { beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { runDataSeed } from "../../sim/workloads/data/run.ts";
 
-let offload: InlineOffload;
-beforeAll(async () => {
-  offload = await InlineOffload.open();
-});
+const offload = new InlineOffload();
 
 const PARTITION = { topic: "orders", partitionIndex: 0 };
 

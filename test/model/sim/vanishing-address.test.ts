@@ -36,7 +36,7 @@ async function withNode(
   script: (world: ClusterWorld, node: ClusterNode) => Promise<void>,
 ): Promise<void> {
   const random = new SeededRandom("vanishing address");
-  const world = await threeNodes(random, { nodes, config: {} });
+  const world = threeNodes(random, { nodes, config: {} });
   await runScript(world, random, async () => {
     const node = pick(world);
     const admin = new TopicAdmin(world, "operator");

@@ -58,7 +58,7 @@ async function withTopic(
   // Brokers 1 and 2 lead alternate partitions.
   const partitionCount = 2 * ledCount;
   const config = { "flush.messages": "1" };
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     topics: [{ name: TOPIC, partitionCount, replicationFactor: 2, replicas: [1, 2], config }],
     config: {},
     hasSecondDisk: false,

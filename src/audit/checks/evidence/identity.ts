@@ -33,7 +33,7 @@ const NO_RECORDS: IdentifiedBatch = {
   fieldsAt: () => [],
 };
 
-/** Identifies the records of a batch. A malformed batch has none. The zstd codec must be loaded. */
+/** Identifies the records of a batch. A malformed batch has none. */
 export function identifyRecords(topic: string, batch: Buffer): IdentifiedBatch {
   try {
     const { type, body } = batchBody(batch, 0);

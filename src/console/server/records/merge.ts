@@ -98,7 +98,7 @@ export class Merge {
     if (fetched.length === 0) this.#spentBytes += await this.#options.fetch(scans);
     for (const scan of fetched) {
       if (this.#slice.isOver) await this.#slice.next();
-      if (mayContinue()) this.#spentBytes += await scan.decode();
+      if (mayContinue()) this.#spentBytes += scan.decode();
     }
   }
 

@@ -160,11 +160,11 @@ export class PartitionScan {
   }
 
   /** Decodes the next batch, and returns about how much memory that took. A corrupt batch is skipped. */
-  async decode(): Promise<number> {
+  decode(): number {
     const batch = this.#batches.pop();
     if (batch === undefined) return 0;
     try {
-      const { records, sizeBytes } = await decodeBatch(batch);
+      const { records, sizeBytes } = decodeBatch(batch);
       const { from, to } = this.#range;
       this.#records = records.filter(({ offset }) => offset >= from && offset < to);
       if (this.#isForward) this.#records.reverse();

@@ -291,8 +291,8 @@ class Observer implements EventReader {
     const { ids, source } = this.#views.deliveries;
     for (const topic of this.#activity.written) {
       if (topic === source?.topic || FAILURE.test(topic)) continue;
-      const visit = async (batch: ReadBatch): Promise<void> => {
-        for (const { key, value, headers } of await recordsOf(batch)) {
+      const visit = (batch: ReadBatch): void => {
+        for (const { key, value, headers } of recordsOf(batch)) {
           const fields = [key, value, ...headers.flatMap((each) => [each.key, each.value])];
           const present = fields.filter((field) => field !== null);
           if (isResult(present, ids)) this.#found.add(`topic:${topic}`);

@@ -31,7 +31,7 @@ export async function withBusyCluster(
   script: (cluster: BusyCluster) => Promise<void>,
 ): Promise<void> {
   const random = new SeededRandom("busy cluster");
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [
       { nodeId: BROKER_ID, isBroker: true, isController: false },
       { nodeId: CONTROLLER_ID, isBroker: false, isController: true },

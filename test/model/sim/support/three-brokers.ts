@@ -18,7 +18,7 @@ export async function run(
   retentionCheckMs = 500,
 ): Promise<void> {
   const random = new SeededRandom("local loss");
-  const world = await threeNodes(random, {
+  const world = threeNodes(random, {
     nodes: [1, 2, 3, 4].map((id) => ({ nodeId: id, isBroker: id < 4, isController: id === 4 })),
     hasSecondDisk: false,
     isElrEnabled,

@@ -23,10 +23,7 @@ const UNCLEAN_ELECTION = 1;
  * Creates an idle three-node cluster in which every node is a replica of `PARTITION`. `overrides`
  * replaces parts of that plan.
  */
-export async function threeNodes(
-  random: Random,
-  overrides: Partial<ClusterPlan> = {},
-): Promise<ClusterWorld> {
+export function threeNodes(random: Random, overrides: Partial<ClusterPlan> = {}): ClusterWorld {
   const drawn = planOf(random);
   // Allow unclean elections, so that any running replica soon becomes the leader.
   const config = { "min.insync.replicas": "2", "unclean.leader.election.enable": "true" };
@@ -37,7 +34,7 @@ export async function threeNodes(
     topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config }],
     ...overrides,
   };
-  const offload = await InlineOffload.open();
+  const offload = new InlineOffload();
   return new ClusterWorld({ random, clientRandom: random, offload, trace: new Trace() }, plan);
 }
 

@@ -45,7 +45,7 @@ async function startBroker(key: keyof typeof QUOTAS, overrides: Record<string, s
     {
       ...world.startProcess(),
       net: net.host(),
-      offload: await InlineOffload.open(),
+      offload: new InlineOffload(),
       openRpc: () => Promise.reject(new Error("A single node has no peers")),
     },
     config,

@@ -17,7 +17,7 @@ import { diskWorld, LOG_DIRECTORY, type SimWorld } from "../../../support/sim-wo
 import { split } from "../support/log-world.ts";
 import { volume } from "../../../support/volume.ts";
 
-const offload = await InlineOffload.open();
+const offload = new InlineOffload();
 const LOG = `${LOG_DIRECTORY}/topic-0`;
 const INTERVAL_BYTES = 200;
 /** Two aborted transactions. The first still has its data and marker, the second has neither. */

@@ -25,7 +25,7 @@ import {
 } from "../support/log-world.ts";
 import { settle } from "../../../support/manual-clock.ts";
 
-const offload = await InlineOffload.open();
+const offload = new InlineOffload();
 const T0 = 1_800_000_000_000;
 
 function listen(log: Log): { advanced: number; failures: DiskError[] } {

@@ -129,7 +129,7 @@ describe.each([
 
   test("fails a lookup by timestamp that would skip the hole", async () => {
     const log = await (await logWithout(0)).open(config, CLEAN);
-    const lookup = log.findByTimestamp(0n, 16, await InlineOffload.open());
+    const lookup = log.findByTimestamp(0n, 16, new InlineOffload());
     await expect(lookup).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
   });
 

@@ -79,7 +79,7 @@ describe("a timestamp lookup in a log with more segments than the cache keeps op
       { ...dependencies, segmentCache: new SegmentCache(2) },
       { directory: DIRECTORY, config, isClean: true, recoveryPoint: written.logEndOffset },
     );
-    const offload = await InlineOffload.open();
+    const offload = new InlineOffload();
     return {
       disk,
       at: (timestampMs: number) =>

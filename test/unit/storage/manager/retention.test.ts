@@ -198,7 +198,7 @@ describe("Retention.apply", () => {
   test("keeps recent records whose producer did not set the batch's max timestamp", async () => {
     const { open, clock } = logWorld();
     const log = await open({ retentionMs: HOUR_MS });
-    const clientBatches = new ClientBatches({ clock, offload: await InlineOffload.open() });
+    const clientBatches = new ClientBatches({ clock, offload: new InlineOffload() });
     log.append(batchOf(1, 20, { timestampMs: clock.wallMs() }), CLIENT);
     await clock.jump(1.5 * HOUR_MS);
     const fresh = batchOf(2, 20, { timestampMs: clock.wallMs(), compression: "snappy" });

@@ -175,7 +175,7 @@ test("a timestamp lookup bounds a corrupt tail by the next segment, so that it c
   const file = await disk.open(LOG);
   await file.writev([Buffer.alloc(BATCH_BYTES)], 2 * BATCH_BYTES);
   const [{ maxTimestampMs } = { maxTimestampMs: 0 }] = await log.segmentSummaries();
-  const lookup = log.findByTimestamp(BigInt(maxTimestampMs), 4, await InlineOffload.open());
+  const lookup = log.findByTimestamp(BigInt(maxTimestampMs), 4, new InlineOffload());
   await expect(lookup).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
   expect(log.corruptRanges).toMatchObject([{ offset: 2, endOffset: 3 }]);
 });

@@ -13,7 +13,7 @@ function timeOf(batch: number): number {
 
 /** Creates a log of several segments, with timestamps that fluctuate but trend upward. */
 async function stored() {
-  const offload = await InlineOffload.open();
+  const offload = new InlineOffload();
   const world = logWorld();
   const log = await world.open(CONFIG);
   for (let i = 0; i < COUNT; i += 1) {
@@ -72,7 +72,7 @@ test("a lookup never returns or skips a corrupt batch, and still finds those bef
 });
 
 test("finds timestamps beyond 2^53 exactly, across segments and after a restart", async () => {
-  const offload = await InlineOffload.open();
+  const offload = new InlineOffload();
   const world = logWorld();
   const config = { ...CONFIG, timestampAfterMaxMs: Infinity };
   const log = await world.open(config);

@@ -23,7 +23,7 @@ import {
 } from "../../../support/sim-world.ts";
 import { CONFIG, split } from "./log-world.ts";
 
-export const offload = await InlineOffload.open();
+export const offload = new InlineOffload();
 
 /** A log config with small segments that triggers compaction as soon as anything is dirty. */
 export const COMPACTED: LogConfig = {

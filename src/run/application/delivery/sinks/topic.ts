@@ -112,7 +112,7 @@ class TopicSink implements Sink {
   }
 
   async #visitBatch(batch: ReadBatch, visit: Visit): Promise<void> {
-    const records = await recordsOf(batch);
+    const records = recordsOf(batch);
     await this.#schemas.fetchFor(records.flatMap(({ key, value }) => [key, value]));
     for (const { key, value, headers, offset } of records)
       visit([key, value, ...headers.map((header) => header.value)], batch.partition, offset);

@@ -288,7 +288,7 @@ describe("Produce", () => {
 
   test("rejects zstd below v7", async () => {
     const node = await lead();
-    const offload = await InlineOffload.open();
+    const offload = new InlineOffload();
     Object.assign(node, { clientBatches: new ClientBatches({ clock: node.clock, offload }) });
     const records = (): Buffer => batch(1, { compression: "zstd" });
     const rejection = await errorOf(send(node, [["t", 0, records()]], { version: 6 }));

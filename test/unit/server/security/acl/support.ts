@@ -36,7 +36,7 @@ export async function startAclBroker(overrides: Record<string, string> = {}) {
     Object.entries(values).map(([key, value]) => ({ key, value, where: "test" })),
   );
   const openRpc = () => Promise.reject(new Error("A single node has no peers"));
-  const ports = { logger, openRpc, net: net.host(), offload: await InlineOffload.open() };
+  const ports = { logger, openRpc, net: net.host(), offload: new InlineOffload() };
   const broker = await createBroker({ ...world.startProcess(), ...ports }, config);
   await world.run(broker.start());
   /** A request advances virtual time until its response arrives, unless it is sent through `raw`. */
