@@ -19,7 +19,6 @@ case $class in
   kafka.tools.StorageTool) exec kafka-storage "$@" ;;
   *.JmxTool) exec kafka-jmx ;;
   org.apache.kafka.connect.*) exec connect-distributed ;;
-  kafka.admin.ConfigCommand) ;;
   kafka.admin.* | kafka.tools.*)
     script=$(grep -m 1 "\.${class##*.}\$" $SCRIPTS/tools.txt | cut -d ' ' -f 1)
     [ -z "$script" ] || fail "Kafka 4 has moved the class $class. Use $script."

@@ -14,7 +14,7 @@ const PROPERTIES = {
   "transaction.state.log.num.partitions": 1,
 };
 
-test.each(["4.3.1", "3.9.1"])(
+test.each(["4.4.0", "3.9.1"])(
   "Apache Kafka %s loses a record with acks=1 when the relays isolate its leader",
   async (version) => {
     const clientIds = new Map<string, number | null>();

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { outputOf, type ProgramResult, runProgram, spawnClient } from "./programs.ts";
 import { PEERS_FOLDER } from "./python.ts";
 
-export const KAFKA_VERSION = process.env["KV"] ?? "4.3.1";
+export const KAFKA_VERSION = process.env["KV"] ?? "4.4.0";
 const LIBRARIES = join(PEERS_FOLDER, "kafka", `libs-${KAFKA_VERSION}`);
 
 /** Class path of Kafka's Java clients and tools. */

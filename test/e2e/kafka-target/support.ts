@@ -1,8 +1,8 @@
-import { DEFAULT_KAFKA_VERSION } from "../../../src/kit/targets/kafka/distribution.ts";
+import { KAFKA_JARS } from "../../../src/kit/targets/kafka/jars.generated.ts";
 import type { Config } from "../../../src/index.ts";
 
 /** The versions of Apache Kafka that the weekly tests cover. Set KV for one of them. */
-export const VERSIONS = process.env["KV"]?.split(",") ?? [DEFAULT_KAFKA_VERSION, "3.9.1"];
+export const VERSIONS = process.env["KV"]?.split(",") ?? Object.keys(KAFKA_JARS);
 
 /** Saves the creation of 300 replicas, and the wait for a new group's other members. */
 export const FAST_START: Config = {

@@ -59,7 +59,7 @@ export interface ClusterSpec {
   readonly target?: "holdfast" | "kafka" | undefined;
   /** For the target `"kafka"`, the directory of an Apache Kafka installation. Default: Apache's Maven artifacts. */
   readonly kafkaHome?: string | undefined;
-  /** For the target `"kafka"`, the version to download: `"4.3.1"` (default) or `"3.9.1"`. For another, use `kafkaHome`. */
+  /** For the target `"kafka"`, the version to download: `"4.4.0"` (default), `"4.3.1"` or `"3.9.1"`. For another, use `kafkaHome`. */
   readonly kafkaVersion?: string | undefined;
   /**
    * The number of nodes, each both broker and controller, or the options of each node. Default: the

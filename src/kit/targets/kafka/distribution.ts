@@ -6,7 +6,7 @@ import { cacheDirectoryOf, ensureCacheEntry } from "./cache.ts";
 import { KAFKA_JARS } from "./jars.generated.ts";
 import { findJava } from "./java.ts";
 
-export const DEFAULT_KAFKA_VERSION = "4.3.1";
+export const DEFAULT_KAFKA_VERSION = "4.4.0";
 /** The first release in which KRaft is ready for production (KIP-833). */
 const MIN_VERSION = "3.3.1";
 
@@ -25,7 +25,7 @@ export interface DistributionOptions {
 
 /** The jars of one version of Apache Kafka, and a Java that can run them. */
 export interface KafkaDistribution {
-  /** The version, such as `"4.3.1"`. */
+  /** The version, such as `"4.4.0"`. */
   readonly version: string;
   /** The path of the `java` program, or its name if it is on the PATH. */
   readonly java: string;
@@ -102,7 +102,7 @@ function pinnedJarsOf(version: string): Readonly<Record<string, string>> {
   if (jars !== undefined) return jars;
   throw new ClusterError(
     "INVALID_ARGUMENT",
-    `Holdfast can download only Apache Kafka ${Object.keys(KAFKA_JARS).join(" and ")}. For ${version}, unpack its binary ` +
+    `Holdfast can download only Apache Kafka ${Object.keys(KAFKA_JARS).join(", ")}. For ${version}, unpack its binary ` +
       "release from https://kafka.apache.org/downloads, and pass that directory as --kafka-home (kafkaHome) instead of the version.",
   );
 }

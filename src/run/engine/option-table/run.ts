@@ -358,7 +358,7 @@ export const TARGET_OPTIONS = {
       file: ({ z }: SchemaKit) => z.string("must be a full version, such as 3.9.1"),
     },
     flag: "--kafka-version <version>",
-    help: "For --target kafka, the version to download: 4.3.1 (default) or 3.9.1. For another, use --kafka-home",
+    help: "For --target kafka, the version to download: 4.4.0 (default), 4.3.1 or 3.9.1. For another, use --kafka-home",
     overrides: ["kafkaHome"],
     save: save.asIs,
   },

@@ -12,7 +12,7 @@ vi.mock("../../../../../src/kit/targets/kafka/jars.generated.ts", async () => {
   const jars = ["a/core", "b/core", "kafka"].map(
     (name) => [`${name}.jar`, createHash("sha256").update(name).digest("hex")] as const,
   );
-  return { KAFKA_JARS: { "4.3.1": Object.fromEntries(jars) } };
+  return { KAFKA_JARS: { "4.4.0": Object.fromEntries(jars) } };
 });
 
 async function setUp() {
@@ -50,14 +50,14 @@ describe("openDistribution", () => {
     const [first, second] = await Promise.all([open(), open()]);
     expect(first.classPath).toHaveLength(3);
     expect(second).toEqual(first);
-    expect(readdirSync(join(cache, "kafka/4.3.1"))).toEqual(["libs"]);
+    expect(readdirSync(join(cache, "kafka/4.4.0"))).toEqual(["libs"]);
   });
 
   test("caches nothing of a failed download", async () => {
     const { repository, cache, open } = await setUp();
     repository.responses.set("kafka.jar", [403, "kafka"]);
     await expect(open()).rejects.toThrow(`${repository.url}/kafka.jar: HTTP 403`);
-    expect(readdirSync(join(cache, "kafka/4.3.1"))).toEqual([]);
+    expect(readdirSync(join(cache, "kafka/4.4.0"))).toEqual([]);
     expect((await open()).classPath).toHaveLength(3);
   });
 
@@ -68,10 +68,10 @@ describe("openDistribution", () => {
   });
 
   test.each([
-    ["4.10.0", /can download only Apache Kafka 4.3.1\. For 4.10.0, .* --kafka-home/],
+    ["4.10.0", /can download only Apache Kafka 4.4.0\. For 4.10.0, .* --kafka-home/],
     ["2.8.2", "Apache Kafka 2.8.2 needs ZooKeeper"],
     ["3.9", "Give all three numbers"],
-    ["../4.3.1", "is not a version of Apache Kafka"],
+    ["../4.4.0", "is not a version of Apache Kafka"],
   ])("rejects the version %s", async (kafkaVersion, message) => {
     const { open } = await setUp();
     await expect(open({ kafkaVersion })).rejects.toThrow(message);
@@ -84,7 +84,7 @@ describe("openDistribution", () => {
   ])("requires Java 17 before it downloads anything (%#)", async (environmentOf, message) => {
     const { repository, open } = await setUp();
     const opening = open({ environment: environmentOf() });
-    await expect(opening).rejects.toThrow("Apache Kafka 4.3.1 needs Java 17 or later");
+    await expect(opening).rejects.toThrow("Apache Kafka 4.4.0 needs Java 17 or later");
     await expect(opening).rejects.toThrow(message);
     expect(repository.requests).toEqual([]);
   });
@@ -98,8 +98,8 @@ describe("openDistribution", () => {
     );
     const environment = { JAVA_HOME: fakeJavaHome("11.0.2") };
     expect(await open({ kafkaHome, environment })).toMatchObject({ version: "3.9.1", classPath });
-    await expect(open({ kafkaHome, kafkaVersion: "4.3.1" })).rejects.toThrow(
-      "holds Apache Kafka 3.9.1, but 4.3.1 was requested",
+    await expect(open({ kafkaHome, kafkaVersion: "4.4.0" })).rejects.toThrow(
+      "holds Apache Kafka 3.9.1, but 4.4.0 was requested",
     );
   });
 });
