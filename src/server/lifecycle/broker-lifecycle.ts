@@ -300,9 +300,12 @@ export class BrokerLifecycle {
       }
       try {
         const leftMs = Math.max(0, deadlineMs - clock.nowMs());
-        const { response } = await this.#sendHeartbeat(Math.min(leftMs, SHUTDOWN_REQUEST_MS));
-        if (response.shouldShutDown) return;
-        throwIfError(response);
+        const heartbeat = this.#sendHeartbeat(Math.min(leftMs, SHUTDOWN_REQUEST_MS));
+        // When all nodes stop at once, the last one loses the quorum while its request is in flight.
+        const result = await waitWhile(clock, hasQuorum, heartbeat);
+        if (result === null) continue;
+        if (result.response.shouldShutDown) return;
+        throwIfError(result.response);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         logger.warn(
@@ -509,6 +512,21 @@ export class BrokerLifecycle {
     const brokerEpoch = must(this.#brokerEpoch, "broker must be registered first");
     return { brokerId: this.#options.nodeId, brokerEpoch };
   }
+}
+
+/** Settles like `request`, or resolves with null once `condition` no longer holds. */
+function waitWhile<T>(
+  clock: Clock,
+  condition: () => boolean,
+  request: Promise<T>,
+): Promise<T | null> {
+  const ended = Promise.withResolvers<null>();
+  const poll = (): Timer =>
+    clock.after(SHUTDOWN_POLL_MS, () =>
+      condition() ? void (timer = poll()) : ended.resolve(null),
+    );
+  let timer = poll();
+  return Promise.race([request, ended.promise]).finally(() => timer.cancel());
 }
 
 function throwIfError({ errorCode }: { readonly errorCode: number }): void {

@@ -150,3 +150,15 @@ test("a cluster's only broker performs a controlled shutdown, which ends its ses
   await lifecycle.shutDown(5_000);
   expect(controller.hasShutDownBroker).toBe(true);
 });
+
+test("a controlled shutdown stops waiting for the controller once the quorum is lost", async () => {
+  const { clock, metadata, lifecycle } = await registered();
+  metadata.submitWithOffset = () => new Promise(() => {});
+  const state = { hasQuorum: true, hasEnded: false };
+  void lifecycle.shutDown(5_000, () => state.hasQuorum).then(() => (state.hasEnded = true));
+  await clock.advance(100);
+  expect(state.hasEnded).toBe(false);
+  state.hasQuorum = false;
+  await clock.advance(100);
+  expect(state.hasEnded).toBe(true);
+});
