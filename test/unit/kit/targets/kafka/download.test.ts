@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -12,6 +13,11 @@ async function download(url: string): Promise<string> {
   const jars = { "a.jar": createHash("sha256").update("classes").digest("hex") };
   await downloadJars(jars, { url, directory, retryDelayMs: 0 });
   return readFileSync(join(directory, "a.jar"), "utf8");
+}
+
+function useFakeTimeouts({ shouldAdvanceTime = false } = {}): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"], shouldAdvanceTime });
+  onTestFinished(() => void vi.useRealTimers());
 }
 
 describe("downloadJars", () => {
@@ -52,6 +58,41 @@ describe("downloadJars", () => {
     await expect(download("https://maven.invalid/maven2")).rejects.toThrow("Failed to download");
     expect(tunnels).toContain("maven.invalid:443");
     vi.stubEnv("http_proxy", origin);
+    expect(await download("http://maven.invalid/maven2")).toBe("classes");
+  });
+
+  test("leaves the other requests of the process out of the proxy", async () => {
+    const proxy = await startRepository();
+    const { url, responses } = await startRepository();
+    responses.set("a.jar", ["direct"]);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("no_proxy", "").stubEnv("http_proxy", new URL(proxy.url).origin);
+    const downloading = download(url).catch(() => "failed");
+    await once(proxy.server, "connection");
+    expect(await (await fetch(`${url}/a.jar`)).text()).toBe("direct");
+    expect(await downloading).toBe("failed");
+  });
+
+  test("gives up on a repository that sends nothing", async () => {
+    const { server, url } = await startRepository();
+    // The delays between the attempts must pass on their own.
+    useFakeTimeouts({ shouldAdvanceTime: true });
+    server.removeAllListeners("request").on("request", () => vi.advanceTimersByTime(30_000));
+    await expect(download(url)).rejects.toThrow("a.jar: no data arrived for 30 s.");
+  });
+
+  test("waits for a slow download for as long as it makes progress", async () => {
+    useFakeTimeouts();
+    using _ = vi.spyOn(globalThis, "fetch").mockImplementation((_url, options) => {
+      async function* trickle(): AsyncGenerator<Buffer> {
+        for (const letter of "classes") {
+          await vi.advanceTimersByTimeAsync(29_000);
+          options!.signal!.throwIfAborted();
+          yield Buffer.from(letter);
+        }
+      }
+      return Promise.resolve(new Response(ReadableStream.from(trickle())));
+    });
     expect(await download("http://maven.invalid/maven2")).toBe("classes");
   });
 
