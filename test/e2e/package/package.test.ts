@@ -54,7 +54,8 @@ describe("the tarball", () => {
   });
 
   test("has correct types for every entry point", async () => {
-    await outputOf("npx", ["attw", project.tarball, "--exclude-entrypoints", "test"]);
+    const options = ["--profile=node16", "--exclude-entrypoints", "test"];
+    await outputOf("npx", ["attw", project.tarball, ...options]);
     await outputOf("npx", ["attw", project.tarball, "--profile=esm-only", "--entrypoints", "test"]);
   });
 
