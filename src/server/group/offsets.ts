@@ -1,6 +1,10 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { validateConsumerCommit, validateConsumerFetch } from "./consumer/offset-validation.ts";
+import {
+  hasConsumerProtocolErrors,
+  validateConsumerCommit,
+  validateConsumerFetch,
+} from "./consumer/offset-validation.ts";
 import { type ClassicGroup, validateMember } from "./shard/classic-group.ts";
 import type {
   CommitCommand,
@@ -76,9 +80,9 @@ export function completeTransaction(
  * Validates a commit to a group that does not exist. Only a commit without a generation is
  * accepted, and it creates a simple group.
  */
-function unknownGroupError({ kind, generationId, apiVersion }: AnyCommitCommand): ErrorName | null {
-  if (generationId < 0) return null;
-  return kind === "commit" && apiVersion >= 9 ? "GROUP_ID_NOT_FOUND" : "ILLEGAL_GENERATION";
+function unknownGroupError(command: AnyCommitCommand): ErrorName | null {
+  if (command.generationId < 0) return null;
+  return hasConsumerProtocolErrors(command) ? "GROUP_ID_NOT_FOUND" : "ILLEGAL_GENERATION";
 }
 
 /**

@@ -18,9 +18,10 @@ export function validateConsumerCommit(
   if (epoch < 0 && group.members.size === 0) return null;
   const member = group.members.get(memberId);
   if (member === undefined) return "UNKNOWN_MEMBER_ID";
-  // Producers and classic consumers know only the errors of the classic protocol.
-  const knowsEpochs = command.kind === "commit" && member.classic === null;
-  if (knowsEpochs && command.apiVersion < 9) return "UNSUPPORTED_VERSION";
+  // Classic consumers know only the errors of the classic protocol.
+  const knowsEpochs = member.classic === null && hasConsumerProtocolErrors(command);
+  if (member.classic === null && command.kind === "commit" && !knowsEpochs)
+    return "UNSUPPORTED_VERSION";
   const { memberEpoch, assigned, pendingRevocation } = group.currentOf(memberId);
   if (epoch === memberEpoch) return null;
   const hasOwnedAll = command.offsets.every(({ topicId, partitionIndex }) => {
@@ -29,6 +30,13 @@ export function validateConsumerCommit(
   });
   if (epoch < memberEpoch && hasOwnedAll) return null;
   return knowsEpochs ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION";
+}
+
+/** Whether the version of a commit has the errors STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND. */
+export function hasConsumerProtocolErrors(
+  command: CommitCommand | TransactionalCommitCommand,
+): boolean {
+  return command.apiVersion >= (command.kind === "commit" ? 9 : 6);
 }
 
 /** Validates the member and epoch of an OffsetFetch request. Admin clients send neither. */

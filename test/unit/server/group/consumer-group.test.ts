@@ -233,7 +233,10 @@ describe("offsets", () => {
     await world.beat("a", 2, owning(0));
     expect(await world.commit(5, commitOf("a", 2, 0))).toEqual(["NONE"]);
     expect(await world.commit(5, commitOf("a", 2, 1))).toEqual(["STALE_MEMBER_EPOCH"]);
-    expect(await world.commitInTransaction(5, commitOf("a", 2, 1))).toEqual(["ILLEGAL_GENERATION"]);
+    const inTransaction = (apiVersion: number): Promise<unknown> =>
+      world.commitInTransaction(5, { ...commitOf("a", 2, 1), apiVersion });
+    expect(await inTransaction(5)).toEqual(["ILLEGAL_GENERATION"]);
+    expect(await inTransaction(6)).toEqual(["STALE_MEMBER_EPOCH"]);
     const query = { groupId: "group", topics: null, memberId: "a", memberEpoch: 2 };
     expect((await world.coordinator.fetchOffsets(query, false)).error).toBe("STALE_MEMBER_EPOCH");
   });

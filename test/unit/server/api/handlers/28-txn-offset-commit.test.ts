@@ -46,7 +46,7 @@ async function openHandler() {
       topics: [
         {
           name: "topic",
-          topicId: ZERO_UUID,
+          topicId: TOPIC_ID,
           partitions,
         },
       ],
@@ -58,9 +58,9 @@ async function openHandler() {
   return { world, handler, call };
 }
 
-test("commits in versions 0 to 5, and adds the partition to the transaction from version 5", async () => {
+test("commits in versions 0 to 6, and adds the partition to the transaction from version 5", async () => {
   const { world, handler, call } = await openHandler();
-  expect(versionsOf(handler)).toEqual([0, 1, 2, 3, 4, 5]);
+  expect(versionsOf(handler)).toEqual([0, 1, 2, 3, 4, 5, 6]);
   for (const version of versionsOf(handler)) {
     const writes: TransactionalWrite[] = [];
     world.verifyWrite = (write) => {
@@ -100,9 +100,22 @@ test.each([
   },
 );
 
-test("reports an unknown group as an illegal generation", async () => {
+test.each([
+  [5, "ILLEGAL_GENERATION"],
+  [6, "GROUP_ID_NOT_FOUND"],
+])("reports an unknown group in version %i as %s", async (version, expected) => {
   const { call } = await openHandler();
-  expect(await call(5, [0], { generationIdOrMemberEpoch: 1 })).toEqual(["ILLEGAL_GENERATION"]);
+  expect(await call(version, [0], { generationIdOrMemberEpoch: 1 })).toEqual([expected]);
+});
+
+test("rejects an offset for an unknown topic id, such as that of a deleted topic", async () => {
+  const { world, call } = await openHandler();
+  const partitions = [
+    { partitionIndex: 0, committedOffset: 1, committedLeaderEpoch: -1, committedMetadata: null },
+  ];
+  const topics = [{ name: "topic", topicId: ZERO_UUID, partitions }];
+  expect(await call(6, [], { topics })).toEqual(["UNKNOWN_TOPIC_ID"]);
+  expect(world.log.batches).toEqual([]);
 });
 
 test("makes OffsetFetch with requireStable fail for the pending partitions only", async () => {
