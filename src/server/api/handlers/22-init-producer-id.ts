@@ -21,7 +21,7 @@ export interface InitProducerIdDependencies {
  *   transactional id it still gets a new id, as in Kafka
  * - v4: PRODUCER_FENCED
  * - v5: TRANSACTION_ABORTABLE
- * - v6 (two-phase commit, KIP-939) is not served. Kafka 4.3 does not advertise it either.
+ * - v6 (two-phase commit, KIP-939) is not served. Kafka 4.4 does not advertise it either.
  */
 export function initProducerIdHandler(
   dependencies: InitProducerIdDependencies,
