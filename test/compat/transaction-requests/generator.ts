@@ -14,12 +14,12 @@ import { type Batch, producerState, SequenceLimits } from "./sequences.ts";
 
 type Range = readonly [min: number, max: number];
 
-/** The versions of each transactional API that Kafka 4.3 serves. */
+/** The versions of each transactional API that Kafka 4.4 serves. */
 export const VERSIONS = {
   InitProducerId: [0, 5],
   AddPartitionsToTxn: [0, 5],
   AddOffsetsToTxn: [0, 4],
-  TxnOffsetCommit: [0, 5],
+  TxnOffsetCommit: [0, 6],
   EndTxn: [0, 5],
   Produce: [3, 13],
   WriteTxnMarkers: [1, 2],
