@@ -56,12 +56,15 @@ export const AREAS: Readonly<Record<string, readonly string[]>> = {
   ],
   tools: [
     "org.apache.kafka.tools.ConfigCommandIntegrationTest",
+    "org.apache.kafka.tools.ConnectInternalTopicsTest",
     "org.apache.kafka.tools.DeleteRecordsCommandTest",
     "org.apache.kafka.tools.GetOffsetShellTest",
     "org.apache.kafka.tools.LeaderElectionCommandTest",
     "org.apache.kafka.tools.LogDirsCommandTest",
     "org.apache.kafka.tools.MetadataQuorumCommandTest",
     "org.apache.kafka.tools.TopicCommandTest",
+    "org.apache.kafka.tools.consumer.group.ConsumerGroupCommandAuthorizationTest",
+    "org.apache.kafka.tools.consumer.group.ConsumerGroupCommandSaslAuthenticationTest",
     "org.apache.kafka.tools.consumer.group.DeleteConsumerGroupsTest",
     "org.apache.kafka.tools.consumer.group.DeleteOffsetsConsumerGroupCommandIntegrationTest",
     "org.apache.kafka.tools.consumer.group.DescribeConsumerGroupTest",
@@ -71,26 +74,27 @@ export const AREAS: Readonly<Record<string, readonly string[]>> = {
   ],
   transactions: [
     "kafka.api.TransactionsBounceTest",
-    "kafka.api.TransactionsTest",
     "kafka.server.AddPartitionsToTxnRequestServerTest",
     "kafka.server.TxnOffsetCommitRequestTest",
     "kafka.server.WriteTxnMarkersRequestTest",
-    "org.apache.kafka.clients.TransactionsExpirationTest",
-    "org.apache.kafka.clients.TransactionsWithMaxInFlightOneTest",
     "org.apache.kafka.clients.admin.AdminFenceProducersTest",
     "org.apache.kafka.clients.admin.DescribeProducersWithBrokerIdTest",
     "org.apache.kafka.clients.producer.ProducerIdExpirationTest",
     "org.apache.kafka.clients.producer.ProducerIntegrationTest",
+    // Despite their package, these use no tiered storage.
+    "org.apache.kafka.tiered.storage.integration.TransactionsExpirationTest",
+    "org.apache.kafka.tiered.storage.integration.TransactionsTest",
+    "org.apache.kafka.tiered.storage.integration.TransactionsWithMaxInFlightOneTest",
   ],
   replication: [
     "kafka.server.DescribeQuorumRequestTest",
     "kafka.server.FetchFromFollowerIntegrationTest",
     "kafka.server.LogRecoveryTest",
     "kafka.server.OffsetsForLeaderEpochRequestTest",
-    "kafka.server.ReplicaFetchTest",
     "kafka.server.epoch.LeaderEpochIntegrationTest",
     "org.apache.kafka.clients.producer.ProducerFailureHandlingTest",
     "org.apache.kafka.server.EligibleLeaderReplicasIntegrationTest",
+    "org.apache.kafka.server.ReplicaFetchTest",
     "org.apache.kafka.server.UncleanLeaderElectionTest",
     "org.apache.kafka.server.config.MinInSyncReplicasConfigTest",
   ],
@@ -112,23 +116,43 @@ export const AREAS: Readonly<Record<string, readonly string[]>> = {
     "kafka.server.SyncGroupRequestTest",
   ],
   logs: [
+    "kafka.api.IncrementalAllocationProducerSendTest",
     "kafka.api.PlaintextProducerSendTest",
     "kafka.server.AlterReplicaLogDirsRequestTest",
     "kafka.server.DeleteRecordsRequestTest",
     "kafka.server.FetchRequestMaxBytesTest",
     "kafka.server.FetchRequestTest",
     "kafka.server.ListOffsetsRequestTest",
-    "kafka.server.LogOffsetTest",
-    "kafka.server.ProduceRequestTest",
     "org.apache.kafka.clients.admin.ListOffsetsIntegrationTest",
     "org.apache.kafka.clients.producer.ProducerCompressionTest",
     "org.apache.kafka.clients.producer.ProducerSendWhileDeletionTest",
     "org.apache.kafka.server.LogManagerIntegrationTest",
+    "org.apache.kafka.server.LogOffsetTest",
     "org.apache.kafka.server.log.LogAppendTimeTest",
+    "org.apache.kafka.server.requests.ProduceRequestTest",
   ],
 };
 
 export const CLASSES = Object.values(AREAS).flat();
+
+/** A release of Kafka, as the id of its profile in pom.xml. */
+export type Release = "current" | "previous";
+
+/** The classes, by the start of their names, whose jars pom.xml has only for the previous release. */
+const PREVIOUS_RELEASE_PREFIXES = [
+  "kafka.admin.AddPartitionsTest",
+  "kafka.server.CreateTopicsRequestTest",
+  "org.apache.kafka.clients.",
+  "org.apache.kafka.connect.mirror.",
+  "org.apache.kafka.streams.",
+];
+
+/** Returns the release that a class comes from. Its clients and its harness are that release's too. */
+export function releaseOf(className: string): Release {
+  return PREVIOUS_RELEASE_PREFIXES.some((prefix) => className.startsWith(prefix))
+    ? "previous"
+    : "current";
+}
 
 /** The tests to run in one class. */
 export interface Selection {

@@ -63,7 +63,7 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
         "BrokerServer.metrics",
       "PlaintextConsumerTest#testClassicConsumerQuotaMetricsNotCreatedIfNoQuotasConfigured":
         "BrokerServer.metrics",
-      "ProduceRequestTest#testCorruptLz4ProduceRequest": "expected: <0> but was: <1>",
+      "ProduceRequestTest#testCorruptLz4ProduceRequest": "expected: <1> but was: <0>",
     },
   },
   otherInternals: {
@@ -131,6 +131,12 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
   controllerListener: {
     reason: "The test sends Kafka requests to the controller listener, which speaks gRPC.",
     tests: {
+      "ConfigCommandIntegrationTest#testAlterBrokerConfigWithOfflineBroker":
+        "Call: incrementalAlterConfigs",
+      "ConfigCommandIntegrationTest#testDeleteNonExistentConfigIsIdempotentWithBootstrapController":
+        "Call: incrementalAlterConfigs",
+      "ConsumerGroupCommandAuthorizationTest#testDescribeGroupCliWithGroupDescribe":
+        "Call: createAcls",
       "DeleteTopicsRequestWithDeletionDisabledTest#testDeleteRecordsRequest": "EOFException",
       "MetadataQuorumCommandTest#testOnlyOneBrokerAndOneController":
         "Index 4 out of bounds for length 1",
@@ -170,7 +176,7 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
       "ConfigCommandIntegrationTest#testUpdateBrokerConfigNotAffectedByInvalidConfig":
         "Unknown broker config name",
       "ConfigCommandIntegrationTest#testUpdateInvalidBrokerConfigs": "Unknown broker config name",
-      "PlaintextAdminIntegrationTest#testDescribeAndAlterConfigs": "expected: <344>",
+      "PlaintextAdminIntegrationTest#testDescribeAndAlterConfigs": "expected: <354>",
     },
   },
   overwrittenSegment: {
@@ -243,6 +249,13 @@ export const UNRELIABLE: Readonly<Record<string, ListedTests>> = {
       "Fails at times: the consumer can join before its topic is auto-created, and then has no partition to revoke. That may be likelier on Holdfast: Kafka fails the first FindCoordinator request, which delays the join, and Holdfast does not.",
     tests: ["PlaintextConsumerTest#testAsyncConsumerCloseLeavesGroupOnInterrupt"],
   },
+  earlyCommit: {
+    reason:
+      "Fails at times on a busy machine, in one of its thousands of transactions. The Java producer checks for unsent batches before it locks its queue of requests, so EndTxn can overtake a transaction's first batch. It then gets `INVALID_TXN_STATE`, as on Kafka.",
+    tests: [
+      "MirrorConnectorsIntegrationExactlyOnceTest#testOffsetTranslationBehindReplicationFlow",
+    ],
+  },
   foreignAddress: {
     reason: "The test connects to an address outside the machine, and fails if anything responds.",
     tests: ["PlaintextAdminIntegrationTest#testAdminClientHandlingBadIPWithoutTimeout"],
@@ -256,8 +269,11 @@ export const WORDING_TESTS: readonly string[] = [
   "ConsumerGroupHeartbeatRequestTest#testConsumerGroupHeartbeatIsInaccessibleWhenFeatureFlagNotEnabled",
   "ConsumerProtocolMigrationTest#testOnlineMigrationWithNonEmptyUserDataInAssignment",
   "ConsumerProtocolMigrationTest$WithAssignmentBatchingDisabledTest#testOnlineMigrationWithNonEmptyUserDataInAssignment",
+  "DeleteGroupsRequestTest#testDeleteGroupsWithNewConsumerGroupProtocol",
+  "DeleteGroupsRequestTest#testDeleteGroupsWithOldConsumerGroupProtocol",
   "DescribeQuorumRequestTest#testDescribeQuorum",
-  "ProduceRequestTest#testProduceWithInvalidTimestamp",
+  "ProduceRequestTest#testProduceWithTimestampTooNew",
+  "ProduceRequestTest#testProduceWithTimestampTooOld",
 ];
 
 /** The ways in which a test passes. */

@@ -4,13 +4,17 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync 
 import { join } from "node:path";
 import { build } from "esbuild";
 import { PEERS_FOLDER } from "../support/python.ts";
+import type { Release } from "./classes.ts";
 
 const POM = join(import.meta.dirname, "pom.xml");
 const SOURCES = join(import.meta.dirname, "adapter/holdfast");
 const RESOURCES = join(import.meta.dirname, "adapter/resources");
 
-/** The version of Apache Kafka whose tests run. */
-export const KAFKA_VERSION = /<kafka\.version>(.+)</.exec(readFileSync(POM, "utf8"))![1]!;
+/** Returns the version of Apache Kafka in a release's profile. */
+export function versionOf(release: Release): string {
+  const pattern = new RegExp(`<id>${release}</id>.*?<kafka\\.version>(.+?)<`, "s");
+  return pattern.exec(readFileSync(POM, "utf8"))![1]!;
+}
 
 export interface Installation {
   /** The JVM options that locate Kafka's jars, the adapter and its log config. */
@@ -20,25 +24,26 @@ export interface Installation {
 }
 
 /**
- * Installs Java, Maven and the jars if they are missing, and builds both halves of the adapter. For
- * the control, Kafka's servers stay as they are.
+ * Downloads a release's jars if they are missing, and builds both halves of the adapter. For the
+ * control, Kafka's servers stay as they are.
  */
-export async function install(isControl: boolean): Promise<Installation> {
+export async function install(release: Release, isControl: boolean): Promise<Installation> {
   run("bash", "test/support/kafka/setup.sh");
-  const jarFolder = cached("jars", [POM], (folder) => {
+  const jarFolder = cached(`jars-${release}`, [POM], (folder) => {
     run(
       "mvn",
       "-B",
       "-q",
       "-f",
       POM,
+      `-P${release}`,
       "dependency:copy-dependencies",
       `-DoutputDirectory=${folder}`,
     );
   });
   const jars = join(jarFolder, "*");
   const sources = readdirSync(SOURCES).map((name) => join(SOURCES, name));
-  const classes = cached("adapter", [POM, ...sources], (folder) => {
+  const classes = cached(`adapter-${release}`, [POM, ...sources], (folder) => {
     run("javac", "-J-XX:TieredStopAtLevel=1", "-cp", jars, "-d", folder, ...sources);
     run("java", "-cp", `${folder}:${jars}`, "holdfast.Patcher", folder, join(folder, "servers"));
   });

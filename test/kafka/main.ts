@@ -8,9 +8,9 @@ import { availableParallelism, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { z } from "zod";
-import { select, type Selection, simpleNameOf } from "./classes.ts";
+import { type Release, releaseOf, select, type Selection, simpleNameOf } from "./classes.ts";
 import { type ClassCounts, countsOf, readCounts, recordCounts } from "./counts.ts";
-import { install } from "./install.ts";
+import { install, type Installation } from "./install.ts";
 import { confineToLoopback } from "./loopback.ts";
 import { figureOf, isComplete, missingTests, problemOf, type TestResult } from "./results.ts";
 import { Worker } from "./worker.ts";
@@ -35,8 +35,10 @@ if (options.record && (options.control || positionals.length > 0))
 const positiveInteger = z.coerce.number().int().positive();
 const jobCount = positiveInteger.parse(options.jobs);
 const limitMs = 1000 * positiveInteger.parse(options["max-seconds"]);
-const queue = longestFirst(select(positionals));
-const installation = await install(options.control);
+const queue = inRunOrder(select(positionals));
+const installations = new Map<Release, Installation>();
+for (const release of new Set(queue.map(({ className }) => releaseOf(className))))
+  installations.set(release, await install(release, options.control));
 await confineToLoopback();
 
 const resultsFile = join(options.results, "results.jsonl");
@@ -66,7 +68,8 @@ process.exitCode = allProblems.length === 0 ? 0 : 1;
 async function runJob(): Promise<void> {
   let worker: Worker | undefined;
   for (let selection = queue.shift(); selection !== undefined; selection = queue.shift()) {
-    if (!worker?.isReusable) {
+    const installation = installations.get(releaseOf(selection.className))!;
+    if (!worker?.isReusable || worker.installation !== installation) {
       await worker?.close();
       worker = await Worker.start(installation, dataFolder);
     }
@@ -100,11 +103,17 @@ function problemOnKafka(result: TestResult): string | null {
   return result.kind === "failed" ? `${result.test} failed on Kafka: ${result.message}` : null;
 }
 
-/** Orders classes so that all jobs end at about the same time. */
-function longestFirst(selections: readonly Selection[]): Selection[] {
+/**
+ * Orders classes by release, because a job needs a new JVM for another release. Within one, the
+ * longest come first, so that all jobs end at about the same time.
+ */
+function inRunOrder(selections: readonly Selection[]): Selection[] {
   const counts = readCounts();
   const secondsOf = ({ className }: Selection) => counts[simpleNameOf(className)]?.seconds ?? 0;
-  return selections.toSorted((a, b) => secondsOf(b) - secondsOf(a));
+  return selections.toSorted(
+    (a, b) =>
+      releaseOf(a.className).localeCompare(releaseOf(b.className)) || secondsOf(b) - secondsOf(a),
+  );
 }
 
 function summaryOf(results: readonly TestResult[]): string {

@@ -41,6 +41,7 @@ const JAVA_OPTIONS = [
 
 /** A JVM for the tests and a host for their nodes. Both are slow to warm up, so they run many classes. */
 export class Worker {
+  readonly installation: Installation;
   readonly #folder: string;
   readonly #host: ChildProcess;
   readonly #jvm: ChildProcessWithoutNullStreams;
@@ -48,7 +49,13 @@ export class Worker {
   #exitReason = "The JVM exited";
   #isReusable = false;
 
-  private constructor(folder: string, host: ChildProcess, jvm: ChildProcessWithoutNullStreams) {
+  private constructor(
+    installation: Installation,
+    folder: string,
+    host: ChildProcess,
+    jvm: ChildProcessWithoutNullStreams,
+  ) {
+    this.installation = installation;
     this.#folder = folder;
     this.#host = host;
     this.#jvm = jvm;
@@ -72,7 +79,7 @@ export class Worker {
     const args = [...JAVA_OPTIONS, ...installation.javaOptions, ...properties, "holdfast.Runner"];
     const jvm = spawn("java", args, { cwd: folder });
     registerProcess(jvm, folder);
-    return new Worker(folder, host, jvm);
+    return new Worker(installation, folder, host, jvm);
   }
 
   /** Whether the last class ran to its end and left nothing running. */

@@ -12,11 +12,11 @@ import {
 } from "../kafka/results.ts";
 
 const LISTED = "ProduceRequestTest#testCorruptLz4ProduceRequest";
-const REWORDED = "ProduceRequestTest#testProduceWithInvalidTimestamp";
+const REWORDED = "ProduceRequestTest#testProduceWithTimestampTooOld";
 const REORDERED = "ListGroupsRequestTest#testListGroupsWithNewConsumerGroupProtocol";
 const UNLISTED = "ProduceRequestTest#testSimpleProduceRequest";
 
-const failed = (name: string, message = "expected: <0> but was: <1>"): TestResult => ({
+const failed = (name: string, message = "expected: <1> but was: <0>"): TestResult => ({
   kind: "failed",
   test: name,
   message,
@@ -56,7 +56,7 @@ describe("a run of Kafka's tests", () => {
   });
 
   test("reports a listed or selected test that did not run", () => {
-    const results = [passed(`${REWORDED}[1]`, true)];
+    const results = WORDING_TESTS.map((name) => passed(`${name}[1]`, true));
     expect(missingTests(select(["ProduceRequestTest"])[0]!, results)).toEqual([LISTED]);
     expect(missingTests(select([UNLISTED])[0]!, results)).toEqual([UNLISTED]);
   });

@@ -1,6 +1,7 @@
+import { CLASSES, releaseOf } from "../../kafka/classes.ts";
 import { readCounts } from "../../kafka/counts.ts";
-import { FAILURES, PASSES, SKIPS, UNRELIABLE } from "../../kafka/expected.ts";
-import { KAFKA_VERSION } from "../../kafka/install.ts";
+import { FAILURES, PASSES, SKIPS, UNRELIABLE, WORDING_TESTS } from "../../kafka/expected.ts";
+import { versionOf } from "../../kafka/install.ts";
 
 interface Row {
   readonly count: number;
@@ -15,27 +16,42 @@ export function kafkaTestsSection(): string {
     count: classes.reduce((sum, { outcomes }) => sum + (outcomes[key] ?? 0), 0),
   });
   const passed = Object.entries(PASSES).map(rowOf);
-  const groupOf = (outcomes: object, text: string): Row => ({
+  // A test that has failed in the recorded run stays not passed, even if expected.ts now lists it.
+  const unexpected = classes.flatMap(({ unexpected = [] }) => unexpected);
+  const unreliableTests = Object.values(UNRELIABLE).flatMap(({ tests }) => tests);
+  const groupOf = (outcomes: object, methods: readonly string[], text: string): Row => ({
     text,
-    count: Object.keys(outcomes).reduce((sum, key) => sum + rowOf([key, text]).count, 0),
+    count: Object.keys(outcomes).reduce(
+      (sum, key) => sum + rowOf([key, text]).count,
+      unexpected.filter((test) => isAmong(methods, test)).length,
+    ),
   });
   const failed = [
     groupOf(
       FAILURES,
+      WORDING_TESTS,
       "The test needs Kafka's internals or a feature that Holdfast lacks, or it meets a known difference.",
     ),
-    ...classes.flatMap(({ unexpected = [] }) => unexpected).map(unexpectedRowOf),
+    ...unexpected
+      .filter((test) => !isAmong([...WORDING_TESTS, ...unreliableTests], test))
+      .map((test) => ({ count: 1, text: `\`${test}\` failed, and the cause is unknown.` })),
   ];
   const unreliable = [
-    groupOf(UNRELIABLE, "The result depends on a race, or on the machine's load or network."),
+    groupOf(
+      UNRELIABLE,
+      unreliableTests,
+      "The result depends on a race, or on the machine's load or network.",
+    ),
   ];
   const skipped = Object.entries(SKIPS).map(rowOf);
+  const previousCount = CLASSES.filter((className) => releaseOf(className) === "previous").length;
 
   return `## Apache Kafka's own tests
 
-\`npm run test:kafka\` runs ${classes.length} chosen classes of Kafka ${KAFKA_VERSION}'s integration tests, unchanged, on Holdfast with the \`kafka\` profile.
+\`npm run test:kafka\` runs ${classes.length} chosen classes of Kafka's integration tests, unchanged, on Holdfast with the \`kafka\` profile.
 **${totalOf(passed)} of ${totalOf([...passed, ...failed, ...unreliable])} tests pass**, and another ${totalOf(skipped)} are skipped or start no node. Each variant of a test counts as one.
-These counts are from one whole run. The total includes ${totalOf(unreliable)} unreliable tests, which were skipped and count as not passed.
+These counts are from one whole run. The total includes ${totalOf(unreliable)} unreliable tests, which count as not passed.
+${classes.length - previousCount} of the classes are from Kafka ${versionOf("current")}. The other ${previousCount}, mainly those of the Java clients, Streams and MirrorMaker, are from ${versionOf("previous")}.
 
 **These tests show nothing about crashes.** All nodes share one process, and always stop cleanly.
 
@@ -51,15 +67,9 @@ or an ACL shows only that it was stored, not that it was applied. In the reposit
 the classes that are left out. \`test/kafka/expected.ts\` names each expected failure and each unreliable test, with its reason.`;
 }
 
-/** Returns the row of a failure that the recorded run did not expect. It has a cause if expected.ts now lists the test as unreliable. */
-function unexpectedRowOf(test: string): Row {
-  const method = test.replace(/\[.*/, "");
-  const listed = Object.values(UNRELIABLE).find(({ tests }) => tests.includes(method));
-  const cause =
-    listed === undefined
-      ? "failed, and the cause is unknown."
-      : `is unreliable too, but this run did not skip it. ${listed.reason}`;
-  return { count: 1, text: `\`${test}\` ${cause}` };
+/** Whether a test is one of the methods, or a variant of one. */
+function isAmong(methods: readonly string[], test: string): boolean {
+  return methods.includes(test.replace(/\[.*/, ""));
 }
 
 function totalOf(rows: readonly Row[]): string {

@@ -88,7 +88,7 @@ public final class Node {
   synchronized void start() throws Exception {
     if (isRunning()) return;
     config.assignPorts();
-    if (config.hasRole("controller") && state == BrokerState.NOT_RUNNING) prepareController();
+    if (state == BrokerState.NOT_RUNNING) prepareFirstStart();
     Host.call("start", key, config.translate(), config.security.listenerPrincipals());
     state = BrokerState.RUNNING;
     RunningTest.current().hasCluster = true;
@@ -111,7 +111,10 @@ public final class Node {
     return Admin.create(Map.of("bootstrap.servers", "localhost:" + broker.config.adminPort()));
   }
 
-  private void prepareController() throws Exception {
+  private void prepareFirstStart() throws Exception {
+    // Holdfast keeps the meta.properties of Kafka's formatter, but creates its own quorum.
+    if (!Files.exists(metadata.segment)) Utils.delete(metadata.segment.getParent().toFile());
+    if (!config.hasRole("controller")) return;
     ControllerServer server = controller.get(1, TimeUnit.MINUTES);
     // The harness builds the list of voters from these ports.
     server
@@ -119,8 +122,6 @@ public final class Node {
         .complete(config.port(kafkaConfig.controllerListenerNames().get(0)));
     config.addBootstrapMetadata(server.bootstrapMetadata());
     PENDING_FEATURES.put(clusterId, server.bootstrapMetadata());
-    // Holdfast keeps the meta.properties of Kafka's formatter, but creates its own quorum.
-    if (!Files.exists(metadata.segment)) Utils.delete(metadata.segment.getParent().toFile());
   }
 
   /**

@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
-import kafka.security.JaasTestUtils;
 import kafka.server.SharedServer;
 import org.apache.kafka.common.Endpoint;
 import org.apache.kafka.common.config.types.Password;
@@ -78,9 +77,7 @@ final class NodeConfig {
         .anyMatch(each -> each.message() instanceof UserScramCredentialRecord)) {
       given.put(
           "holdfast.bootstrap.scram.credentials",
-          "SCRAM-SHA-256=[name=%s,password=%s]"
-              .formatted(
-                  JaasTestUtils.KAFKA_SCRAM_ADMIN, JaasTestUtils.KAFKA_SCRAM_ADMIN_PASSWORD));
+          "SCRAM-SHA-256=[name=scram-admin,password=scram-admin-secret]");
     }
   }
 

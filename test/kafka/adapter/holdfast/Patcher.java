@@ -123,7 +123,9 @@ public final class Patcher {
    * uses Kerberos.
    */
   private static CtClass kerberosServer() throws Exception {
-    CtClass type = POOL.makeClass("kafka.security.minikdc.MiniKdc");
+    String name = "org.apache.kafka.security.minikdc.MiniKdc";
+    if (POOL.find(name) == null) name = "kafka.security.minikdc.MiniKdc"; // Before Kafka 4.4
+    CtClass type = POOL.makeClass(name);
     String createConfig =
         "public static java.util.Properties createConfig() { return new java.util.Properties(); }";
     type.addMethod(CtNewMethod.make(createConfig, type));

@@ -63,10 +63,9 @@ final class ReplicaViews {
             yield isFutureLog ? View.UNSUPPORTED : log((TopicPartition) args[0]);
           }
           case "liveLogDirs" ->
-              CollectionConverters.asScala(
-                  node.kafkaConfig.logDirs().stream()
-                      .map(path -> new File(path).getAbsoluteFile())
-                      .toList());
+              node.kafkaConfig.logDirs().stream()
+                  .map(path -> new File(path).getAbsoluteFile())
+                  .toList();
           case "producerStateManagerConfig" ->
               View.of(
                   "producerIdExpirationMs",

@@ -20,7 +20,6 @@ import org.junit.platform.launcher.LauncherDiscoveryRequest;
 import org.junit.platform.launcher.PostDiscoveryFilter;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
-import org.junit.platform.launcher.core.LauncherConfig;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 import org.slf4j.LoggerFactory;
@@ -66,10 +65,7 @@ public final class Runner implements TestExecutionListener {
     // Bind the log to this stream now, before a test replaces the stream to capture a tool's
     // output.
     LoggerFactory.getLogger(Runner.class);
-    // Kafka's own filter would leave out the tests that it has marked as flaky.
-    Launcher launcher =
-        LauncherFactory.create(
-            LauncherConfig.builder().enablePostDiscoveryFilterAutoRegistration(false).build());
+    Launcher launcher = LauncherFactory.create();
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line = input.readLine(); line != null; line = input.readLine()) {
       Runner runner = new Runner(JSON.readValue(line, Task.class));
@@ -91,6 +87,9 @@ public final class Runner implements TestExecutionListener {
         .selectors(DiscoverySelectors.selectClass(task.className()))
         .filters(byMethod)
         .configurationParameter("junit.jupiter.extensions.autodetection.enabled", "true")
+        // Selection reads the names of a variant's arguments.
+        .configurationParameter(
+            "junit.jupiter.params.displayname.default", "{displayName}.{argumentsWithNames}")
         // The task's limit replaces those of the tests, which assume a core for each JVM.
         .configurationParameter("junit.jupiter.execution.timeout.mode", "disabled")
         .build();

@@ -177,7 +177,7 @@ public final class ServerViews {
           case "partitionFor" ->
               Utils.abs(args[0].hashCode())
                   % node.kafkaConfig.getInt(configPrefix + ".num.partitions");
-          case "groupMetadataTopicConfigs", "transactionTopicConfigs" ->
+          case "groupMetadataTopicConfigs" ->
               Utils.mkProperties(
                   Map.of(
                       "cleanup.policy", "compact",

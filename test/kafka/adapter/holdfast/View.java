@@ -1,10 +1,16 @@
 package holdfast;
 
 import java.lang.reflect.Modifier;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import javassist.util.proxy.Proxy;
 import javassist.util.proxy.ProxyFactory;
 import org.objenesis.ObjenesisHelper;
+import scala.Option;
+import scala.collection.Seq;
+import scala.jdk.javaapi.CollectionConverters;
+import scala.jdk.javaapi.OptionConverters;
 
 /**
  * A stand-in for an object inside Kafka's broker, such as its ReplicaManager. Tests look into these
@@ -17,7 +23,8 @@ interface View {
 
   /**
    * Returns the method's result, or UNSUPPORTED. A result that is a View is converted to the
-   * method's return type.
+   * method's return type. So is an Option or a List, because a method can have Scala's type in one
+   * release of Kafka and Java's in the next.
    */
   Object call(String method, Object[] args) throws Exception;
 
@@ -51,7 +58,12 @@ interface View {
       throws Exception {
     Object result = call(method, args);
     if (result == UNSUPPORTED) throw missing(type.getSimpleName() + "." + method);
-    return result instanceof View view ? view.as(returnType) : result;
+    return switch (result) {
+      case View view -> view.as(returnType);
+      case Option<?> option when returnType == Optional.class -> OptionConverters.toJava(option);
+      case List<?> list when returnType == Seq.class -> CollectionConverters.asScala(list);
+      case null, default -> result;
+    };
   }
 
   /** Returns a view with a single method. */
