@@ -4,6 +4,7 @@ export type System = "holdfast" | "kafka";
 
 /** The tables of the benchmark page in its order, with their headings. */
 export const TABLES = {
+  verdicts: "Time until the verdict",
   startup: "Startup",
   operations: "A test's operations",
   latency: "Latency at 50,000 records per second with fsync",

@@ -14,8 +14,11 @@ import { alternatingRounds, type Plan } from "./plan.ts";
 import { addRound, type Metrics, type Row, type System, type Workload } from "./results.ts";
 import { measureConsumer, measureProducer } from "./throughput.ts";
 import { createTopic, deleteTopic } from "./topics.ts";
+import { installProject, measureKillTest, measureRun } from "./verdicts.ts";
 
 const WORKLOADS = {
+  killTest: { table: "verdicts", workload: "The README's kill test" },
+  run: { table: "verdicts", workload: "The README's `holdfast run`" },
   oneNode: { table: "startup", workload: "One node" },
   threeNodes: { table: "startup", workload: "Three nodes" },
   firstLoad: { table: "latency", workload: "First load on new nodes" },
@@ -39,8 +42,16 @@ export async function runRounds(plan: Plan): Promise<Row[]> {
       log(system, workload, metrics);
       addRound(rows, system, workload, metrics);
     };
-  for (const system of alternatingRounds(plan.rounds)) {
-    await runOnNewClusters(system, plan, recorderOf(system));
+  const project = await installProject();
+  try {
+    for (const system of alternatingRounds(plan.rounds)) {
+      const report = recorderOf(system);
+      report(WORKLOADS.killTest, await measureKillTest(project, system));
+      report(WORKLOADS.run, await measureRun(project, system));
+      await runOnNewClusters(system, plan, report);
+    }
+  } finally {
+    await project.remove();
   }
   await withWarmCluster("kafka", plan, (kafka) =>
     withWarmCluster("holdfast", plan, async (holdfast) => {
