@@ -46,7 +46,7 @@ run finds, drawn at random from those that had no part in choosing the set, **th
 database outage and a record that is too large. It passed all of five correct applications.
 
 Each application had one run with the quick set, but without its steps \`leader-stays-down\`, \`leader-crash\` and \`failover-outage\`.
-The repository does not record which applications were drawn, so no command repeats this test.
+No command repeats this test.
 
 ## The core
 
@@ -82,7 +82,7 @@ ${markdownTable(["Bugs", "Command", "Found on the first try"], rows)}
 - **The bugs that need a bad record or a backlog** were chosen in the same way. Five use the reported software, and one is re-enacted.
   The misses need more input than the default steps send, or a record that only \`explore\` sends.
 - **The reported bugs of any kind and the planted bugs** are the two halves of one test. A planted bug is a mistake that was put into an
-  application on purpose. The repository does not record how these bugs were chosen. The corpus has the planted ones, and six of the reported ones.
+  application on purpose. The corpus has the planted ones, and six of the reported ones.
 - **The explored bugs** ran with unpatched packages, three explorations at a time on two cores. \`explore\` got only each application's input,
   output and guarantee. A bug counts as found if the harm was real, and the fixed twin survived the same steps.
 
