@@ -69,7 +69,7 @@ export function listOffsetsHandler(
 ): TypedApiHandler<typeof APIS.listOffsets.request, typeof APIS.listOffsets.response> {
   const rights = { inHandler: "Describe on each topic" };
   return handlerFor(APIS.listOffsets, rights, async (request, { apiVersion, access }) => {
-    const duplicates = duplicatePartitions(request);
+    const counts = countPartitions(request);
     const isDebugging = request.replicaId === DEBUGGING_REPLICA_ID;
     const committedEnd = request.isolationLevel === 0 ? "highWatermark" : "lastStableOffset";
     const query: Query = {
@@ -86,7 +86,7 @@ export function listOffsetsHandler(
       for (const partition of partitions) {
         try {
           if (!isAuthorized) throw new KafkaError("TOPIC_AUTHORIZATION_FAILED");
-          if (duplicates.has(`${name}-${partition.partitionIndex}`)) {
+          if (counts.get(name)?.get(partition.partitionIndex) !== 1) {
             throw new KafkaError(
               "INVALID_REQUEST",
               "The partition appears more than once in the request",
@@ -158,18 +158,13 @@ function errorResponse(
   };
 }
 
-/**
- * Finds the partitions that appear more than once in the request. Kafka rejects every occurrence.
- */
-function duplicatePartitions(request: ListOffsetsRequest): ReadonlySet<string> {
-  const seen = new Set<string>();
-  const duplicates = new Set<string>();
+/** Counts how often each partition appears in the request, by topic. Kafka rejects every occurrence of a repeated one. */
+function countPartitions(request: ListOffsetsRequest): ReadonlyMap<string, Map<number, number>> {
+  const counts = new Map<string, Map<number, number>>();
   for (const { name, partitions } of request.topics) {
-    for (const { partitionIndex } of partitions) {
-      const key = `${name}-${partitionIndex}`;
-      if (seen.has(key)) duplicates.add(key);
-      seen.add(key);
-    }
+    const ofTopic = counts.getOrInsertComputed(name, () => new Map());
+    for (const { partitionIndex } of partitions)
+      ofTopic.set(partitionIndex, (ofTopic.get(partitionIndex) ?? 0) + 1);
   }
-  return duplicates;
+  return counts;
 }
