@@ -28,6 +28,6 @@ if [ "$("$PY" --version 2>/dev/null)" != "$(python3 --version)" ]; then
   python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
   python3 -m venv --clear "$CACHE/venv"
 fi
-"$PY" -m pip install -q --disable-pip-version-check confluent-kafka==2.16.2
+"$PY" -m pip install -q --disable-pip-version-check confluent-kafka==2.17.0
 
 echo "Apache Kafka $KV and its clients are installed in $CACHE"

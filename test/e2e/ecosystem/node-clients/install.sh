@@ -5,10 +5,10 @@ cd "$(dirname "$0")"
 . ../../../support/kafka/env.sh
 PACKAGES=(
   @confluentinc/kafka-javascript@1.11.1
-  @nestjs/common@12.6.3
-  @nestjs/core@12.6.3
-  @nestjs/microservices@12.6.3
-  @platformatic/kafka@2.15.0
+  @nestjs/common@12.9.0
+  @nestjs/core@12.9.0
+  @nestjs/microservices@12.9.0
+  @platformatic/kafka@2.20.0
   kafkajs@2.2.4
   reflect-metadata@0.2.2
   rxjs@7.8.2

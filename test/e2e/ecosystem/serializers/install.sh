@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../../../support/kafka/env.sh
-PYTHON_PACKAGES=("confluent-kafka[avro,json,protobuf]==2.16.2" grpcio-tools==1.86.1)
+PYTHON_PACKAGES=("confluent-kafka[avro,json,protobuf]==2.17.0" grpcio-tools==1.86.1)
 NODE_PACKAGES=(@confluentinc/schemaregistry@1.10.1)
 folder=$CACHE/serializers
 wanted="${PYTHON_PACKAGES[*]} ${NODE_PACKAGES[*]}"
