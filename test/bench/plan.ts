@@ -22,7 +22,7 @@ export interface Plan {
   readonly operationsShare: number;
 }
 
-/** The published benchmark. It has to fit in 25 minutes on two cores. */
+/** The published benchmark. It has to fit in half an hour on two cores. */
 export const FULL_PLAN: Plan = {
   rounds: 3,
   warmUpPasses: { holdfast: 1, kafka: 3 },
