@@ -39,6 +39,11 @@ const CLASSIC_PROTOCOL: Requirement = {
   label: "group.protocol=classic",
   holds: ({ applicationApis }) => applicationApis?.includes("JoinGroup") ?? true,
 };
+const WITHOUT_EPOCHS: Requirement = {
+  label: "group.protocol=classic or before v6",
+  holds: (request, situation) =>
+    request.apiVersion < 6 || CLASSIC_PROTOCOL.holds(request, situation),
+};
 const TRANSACTIONAL_OFFSETS: Requirement = {
   label: "offsets committed in transactions",
   holds: ({ applicationApis = [] }) => applicationApis.includes("TxnOffsetCommit"),
@@ -256,7 +261,8 @@ export const TXN_OFFSET_COMMIT: readonly Row[] = [
   ...FAILOVER,
   ...only(fromVersion(2), ...SLOW_LOAD),
   ...UNCERTAIN_WRITE,
-  ...only(fromVersion(3), toldToRejoin(OLD_GENERATION), MEMBER_EXPIRED),
+  ...only(fromVersion(3), ...only(WITHOUT_EPOCHS, toldToRejoin(OLD_GENERATION)), MEMBER_EXPIRED),
+  ...only(CONSUMER_PROTOCOL, ...only(fromVersion(6), toldToRejoin(STALE_EPOCH))),
   ...SHUTDOWN,
   ...APPLICATION_CRASHES,
   TRANSACTION_TIMED_OUT,

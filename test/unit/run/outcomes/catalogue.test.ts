@@ -130,6 +130,15 @@ describe("the catalogue", () => {
     expect(errors([])).toEqual([]);
   });
 
+  test.for([
+    [5, "ConsumerGroupHeartbeat", "ILLEGAL_GENERATION"],
+    [6, "ConsumerGroupHeartbeat", "STALE_MEMBER_EPOCH"],
+    [6, "JoinGroup", "ILLEGAL_GENERATION"],
+  ] as const)("gives TxnOffsetCommit v%i after %s the error %s", ([apiVersion, api, error]) => {
+    const all = names("TxnOffsetCommit", { apiVersion, applicationApis: [api] });
+    expect(all.filter((name) => /GENERATION|MEMBER_EPOCH/.test(name))).toEqual([error]);
+  });
+
   test("delays an EndTxn request only if it cannot end the next transaction", () => {
     expect(names("EndTxn", { apiVersion: 4 })).not.toContain("late-request");
     expect(names("EndTxn", { apiVersion: 5 })).toContain("late-request");
