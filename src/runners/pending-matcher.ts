@@ -1,5 +1,9 @@
 // Fails a test that ends while its matcher is still at work. Both runners would drop the result of a matcher that is not awaited.
-import type { Cluster } from "../kit/control/client/cluster.ts";
+
+/** A test's context in Vitest, or the cluster or traffic of its fixture. */
+interface TestHooks {
+  readonly onTestFinished?: ((hook: () => void) => void) | undefined;
+}
 
 /** The fields that a matcher reads from the `this` that its runner gives it. */
 export interface MatcherContext {
@@ -8,7 +12,7 @@ export interface MatcherContext {
   readonly task?:
     | {
         readonly concurrent?: boolean;
-        readonly context: Pick<Cluster, "onTestFinished">;
+        readonly context: TestHooks;
       }
     | undefined;
   /** Returns Jest's current test, which fails if it has errors when it ends. */
@@ -18,7 +22,7 @@ export interface MatcherContext {
 /** Returns the result of a matcher, and fails its test if that ends first. A fixture's cluster or traffic knows that test. */
 export function tiedToTest<T>(
   { task, currentTestIdentity }: MatcherContext,
-  subject: object & Partial<Pick<Cluster, "onTestFinished">>,
+  subject: object & TestHooks,
   result: Promise<T>,
 ): Promise<T> {
   const error = new Error(
