@@ -107,7 +107,12 @@ describe("the tarball", () => {
   });
 
   test("takes less than 20 MB with its dependencies", async () => {
-    const selector = '[name="holdfast-kafka"], [name="holdfast-kafka"] *';
+    // Vitest, an optional peer, is the user's own.
+    const { dependencies } = await readJson<Manifest>(join(installed, "package.json"));
+    const ofDependencies = Object.keys(dependencies).map(
+      (name) => `[name="${name}"], [name="${name}"] *`,
+    );
+    const selector = ['[name="holdfast-kafka"]', ...ofDependencies].join(", ");
     const query = await outputOf("npm", ["query", "--prefix", project.directory, selector]);
     let sizeBytes = 0;
     for (const { path } of JSON.parse(query) as { path: string }[])

@@ -5,6 +5,9 @@ import { addRound, type Results, type Row } from "../../bench/results.ts";
 
 const STARTUP = { table: "startup", workload: "One node" } as const;
 
+/** Returns the lines from the heading of the startup table on. */
+const startupLinesOf = (rows: Row[]) => /## Startup.*/s.exec(tablesOf(rows))![0].split("\n");
+
 const RESULTS: Results = {
   date: "2027-01-02",
   commit: "0123abcd",
@@ -27,7 +30,7 @@ describe("the tables", () => {
     addRound(rows, "kafka", STARTUP, { ms: 10_123, MiB: 50 });
     addRound(rows, "kafka", STARTUP, { ms: 3000, MiB: 120 });
     addRound(rows, "holdfast", STARTUP, { ms: 240, MiB: 200 });
-    expect(tablesOf(rows).split("\n").slice(0, 6)).toEqual([
+    expect(startupLinesOf(rows).slice(0, 6)).toEqual([
       "## Startup",
       "",
       "| Workload | Metric | Holdfast | Kafka | Ratio |",
@@ -53,7 +56,7 @@ describe("the tables", () => {
     addRound(rows, "kafka", { table: "startup", workload: "Three nodes" }, { ms: 8 });
     addRound(rows, "holdfast", STARTUP, { ms: 2, GCs: 0 });
     addRound(rows, "holdfast", { table: "startup", workload: "Three nodes" }, { ms: 2 });
-    expect(tablesOf(rows).split("\n").slice(4, 7)).toEqual([
+    expect(startupLinesOf(rows).slice(4, 7)).toEqual([
       "| One node | ms | 2 (2–2) | 4 (4–4) | 0.50 |",
       "|  | GCs | 0 (0–0) |  |  |",
       "| Three nodes | ms | 2 (2–2) | 8 (8–8) | 0.25 |",
