@@ -4,7 +4,6 @@ import { ClusterError } from "../../client/errors.ts";
 import type { ClusterProfile, ClusterSpec, TopicOptions } from "../../kit/control/api/types.ts";
 import { holdfastCommand } from "../../audit/report/text/command.ts";
 import { holdsCluster } from "../../kit/targets/nodes/data-files.ts";
-import { asClusterError, checkConfig, settingsOf } from "../../kit/targets/nodes/node-config.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { overridesFromEnvironment } from "../../server/config/environment.ts";
 import { CLUSTER_OPTIONS, TARGET_OPTIONS } from "../../run/engine/option-table/run.ts";
@@ -92,6 +91,9 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
       "--url selects a running cluster. For a new one, use --control-host and --control-port.",
     );
   }
+  // That module loads zod, which would delay every command.
+  const { asClusterError, checkConfig, settingsOf } =
+    await import("../../kit/targets/nodes/node-config.ts");
   const settings = [
     ...(file === undefined ? [] : asClusterError(() => readPropertiesFile(file))),
     ...settingsOf({ ...options.config, ...overridesFromEnvironment(process.env) }, "--config"),

@@ -1,6 +1,5 @@
 import { Command } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import { checkConfig, settingsOf } from "../../kit/targets/nodes/node-config.ts";
 import type { OptionTable } from "../../run/engine/option-table/definition.ts";
 import {
   APPLICATION_OPTIONS,
@@ -156,6 +155,7 @@ export async function runOptionsOf(
       'There is no command to run. Pass it after "--", pass --compose, or set command or processes in holdfast.yaml.',
     );
   }
+  const { checkConfig, settingsOf } = await import("../../kit/targets/nodes/node-config.ts");
   checkConfig(settingsOf(options.config), { target: options.target, caller: "cli" });
   return options;
 }
