@@ -1,3 +1,5 @@
+import { globSync } from "node:fs";
+import { dirname } from "node:path";
 import kafkajs from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { parseAddress } from "../../../src/base/address.ts";
@@ -123,12 +125,18 @@ test("with the kafka profile, a full log directory stays offline until a restart
       "metadata.log.dir": `${folder}/metadata`,
       "log.dirs": `${folder}/a,${folder}/b`,
     };
-    await using cluster = await startCluster({
-      nodes: [{ config }],
-      topics: { orders: { partitions: 1 }, invoices: { partitions: 1 } },
-    });
+    await using cluster = await startCluster({ nodes: [{ config }] });
     const node = cluster.node(1);
     const { pid } = node;
+    // One after the other, the topics get a directory each. A log keeps its directory only once it has files.
+    for (const topic of ["orders", "invoices"]) {
+      await cluster.createTopic(topic);
+      await sendOnce(node, topic, "first");
+    }
+    expect(globSync("*/{orders,invoices}-0", { cwd: folder }).map(dirname).sort()).toEqual([
+      "a",
+      "b",
+    ]);
 
     // The node outlives this fault, and the scenario restarts it all the same.
     const traffic = cluster.keepSending("orders", (id) => send(cluster, "orders", id));
