@@ -1,4 +1,4 @@
-import { rm } from "node:fs/promises";
+import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Address } from "../../src/base/address.ts";
 import { must } from "../../src/base/assert.ts";
@@ -171,9 +171,11 @@ export class KafkaProcess {
 
   async #format(clusterId: string): Promise<void> {
     const { nodeId } = this.#layout;
-    for (const logDirectory of String(this.#config()["log.dirs"]).split(",")) {
-      await formatStorage(this.#kafka, { clusterId, nodeId, logDirectory });
-    }
+    const [first, ...others] = String(this.#config()["log.dirs"]).split(",");
+    await formatStorage(this.#kafka, { clusterId, nodeId, logDirectory: first! });
+    // Only the first directory holds the metadata log.
+    for (const other of others)
+      await cp(join(first!, "meta.properties"), join(other, "meta.properties"));
   }
 
   #config(): Config {

@@ -12,7 +12,7 @@ export interface KnownDifference {
 
 /** Deliberate differences. */
 export const DELIBERATE: readonly KnownDifference[] = [
-  { row: "Supported `metadata.version` levels", cases: /^features\/supported metadata\.version$/ },
+  { row: "Supported `metadata.version` levels", cases: /^features\/\w+ metadata\.version$/ },
   {
     row: "`kraft.version`",
     cases: /^features\/finalized kraft\.version$|^nodes\/(add|remove) a voter$/,
@@ -40,6 +40,7 @@ export const DELIBERATE: readonly KnownDifference[] = [
  * Kafka.
  */
 export const PENDING: readonly KnownDifference[] = [
+  { row: "Unregistering a controller (KIP-1312)", cases: /^nodes\/unregister a controller/ },
   {
     row: "Share groups, streams groups",
     cases: /^(share|streams) groups\/|^features\/(finalized|supported) (share|streams)\.version$/,

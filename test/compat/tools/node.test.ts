@@ -8,7 +8,7 @@ import { sharedClient } from "../../support/shared-client.ts";
 /**
  * APIs that Kafka 4.3 clients know and that docs/reference/differences.md lists as not implemented.
  */
-const NOT_BUILT_YET = /DelegationToken|Share|Streams|Telemetry/;
+const NOT_BUILT_YET = /DelegationToken|Share|Streams|Telemetry|UnregisterController/;
 
 interface LogDirectories {
   readonly brokers: readonly {

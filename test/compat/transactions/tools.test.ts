@@ -121,22 +121,15 @@ test("kafka-dump-log decodes __transaction_state", async () => {
     dump.stdout.matchAll(/ key: (.*) payload: (.*)$/gm),
     ([, key, value]) => ({
       ...(JSON.parse(key!) as { data: { transactionalId: string } }).data,
-      ...(JSON.parse(value!) as { data: { transactionStatus: number } }).data,
+      ...(JSON.parse(value!) as { data: { transactionStatus: string } }).data,
     }),
   );
   const of = (id: string) => records.filter(({ transactionalId }) => transactionalId === id);
-  // The ids of Kafka's TransactionState.
-  const empty = 0;
-  const ongoing = 1;
-  const prepareCommit = 2;
-  const prepareAbort = 3;
-  const completeCommit = 4;
-  const completeAbort = 5;
   const statesOf = (id: string) => of(id).map(({ transactionStatus }) => transactionStatus);
-  expect(statesOf("committed")).toEqual([empty, ongoing, prepareCommit, completeCommit]);
-  expect(statesOf("aborted")).toEqual([empty, ongoing, prepareAbort, completeAbort]);
+  expect(statesOf("committed")).toEqual(["Empty", "Ongoing", "PrepareCommit", "CompleteCommit"]);
+  expect(statesOf("aborted")).toEqual(["Empty", "Ongoing", "PrepareAbort", "CompleteAbort"]);
   expect(of("open").at(-1)).toMatchObject({
-    transactionStatus: ongoing,
+    transactionStatus: "Ongoing",
     transactionTimeoutMs: TIMEOUT_MS,
     transactionPartitions: [{ topic: "orders", partitionIds: [2] }],
   });

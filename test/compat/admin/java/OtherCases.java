@@ -71,6 +71,9 @@ final class OtherCases {
         "nodes/unregister one that is not there",
         () -> Probe.get(probe.admin.unregisterBroker(9).all()));
     probe.check(
+        "nodes/unregister a controller that is not there",
+        () -> Probe.get(probe.admin.unregisterController(9).all()));
+    probe.check(
         "nodes/add a voter",
         () ->
             Probe.get(
