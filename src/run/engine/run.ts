@@ -40,6 +40,7 @@ export function run(options: RunOptions): Promise<RunReport> {
  * instead of flags.
  */
 export async function runInTest(options: RunOptions): Promise<RunReport> {
+  checkPlatform();
   checkOptions("run", options);
   const printed = new Set<string>();
   const reporter: Reporter = {
