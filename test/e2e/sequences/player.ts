@@ -188,7 +188,8 @@ export class Player {
       topics.every((topic) => topic.isGone || this.model.obstacleToCommit(topic) === null);
     const { verdict, findings, doubts } = await this.#kit.audit({
       ...(!canRead && SHORT_WAIT),
-      allow: ["acks-below-all"],
+      // Each send has one record, and the model knows its fate.
+      allow: ["acks-below-all", "kafkajs-skips-partition"],
     });
 
     const fates = writes.filter(({ isAcknowledged }) => isAcknowledged).map(({ fate }) => fate);
