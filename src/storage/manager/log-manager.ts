@@ -156,13 +156,7 @@ export class LogManager {
       isClosing: () => this.#closing !== null,
       onLoss: (id) => this.#onLoss(id),
     });
-    this.#moves = new LogMoves({
-      ...dependencies,
-      health: this.#health,
-      withPartitionLock: (key, task) => this.#withPartitionLock(key, task),
-      open: (...args) => Log.open(...this.#openArguments(...args)),
-      removal: this.#removal,
-    });
+    this.#moves = this.#createMoves(dependencies);
     this.#retention = new Retention(dependencies.clock);
     this.#cleaner = createCleaner(dependencies, options.cleaner, {
       directories: this.#directories,
@@ -518,9 +512,25 @@ export class LogManager {
       return opened;
     });
     if (log === null) throw storageError(chosen);
-    chosen.addLog(key, log);
-    if (log.corruptRanges.length > 0) this.#onCorruption(id);
+    this.#addLog(chosen, key, id, log);
     return log;
+  }
+
+  #createMoves(dependencies: LogManagerDependencies): LogMoves {
+    return new LogMoves({
+      ...dependencies,
+      health: this.#health,
+      withPartitionLock: (key, task) => this.#withPartitionLock(key, task),
+      open: (...args) => Log.open(...this.#openArguments(...args)),
+      addLog: (...args) => this.#addLog(...args),
+      removal: this.#removal,
+    });
+  }
+
+  /** Puts a log into service. Only then can the listener find it, so it gets the corruption that the recovery has found. */
+  #addLog(directory: LogDirectory, key: string, id: PartitionId, log: Log): void {
+    directory.addLog(key, log);
+    if (log.corruptRanges.length > 0) this.#onCorruption(id);
   }
 
   #openArguments(

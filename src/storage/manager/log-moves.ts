@@ -54,6 +54,8 @@ export interface LogMovesDependencies {
     id: PartitionId,
     config: LogConfig,
   ) => Promise<Log>;
+  /** Puts an opened log into service. */
+  readonly addLog: (directory: LogDirectory, key: string, id: PartitionId, log: Log) => void;
   readonly removal: LogRemoval;
 }
 
@@ -250,7 +252,7 @@ export class LogMove {
 
   async #switchOver(served: MovedLog): Promise<Log> {
     const { key, id, from } = this.#route;
-    const { logger, open, removal } = this.#dependencies;
+    const { logger, open, addLog, removal } = this.#dependencies;
     let log: Log | null = null;
     try {
       await this.#inDestination(() => this.#rename(served.highWatermark()));
@@ -269,7 +271,7 @@ export class LogMove {
     this.#isAssigned = true;
     await removal.remove(from, key);
     this.to.partitions.set(key, id);
-    this.to.addLog(key, log);
+    addLog(this.to, key, id, log);
     this.#onEnd();
     logger.info(
       { from: from.path, to: this.to.path, log: key },

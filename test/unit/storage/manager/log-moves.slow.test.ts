@@ -45,6 +45,28 @@ async function append(log: Log, { run }: Pick<SimWorld, "run">, count: number): 
 const otherThan = (path: string | undefined): string => PATHS.find((each) => each !== path)!;
 const hex = (batches: readonly Buffer[]) => batches.map((batch) => batch.toString("hex"));
 
+test("corruption that a move has copied is reported once the new log is in service", async () => {
+  const world = diskWorld(1);
+  const { run } = world;
+  const { logs, disk } = await start(world);
+  const log = await run(logs.openLog(ID, LOG_CONFIG));
+  await append(log, world, 10);
+  const file = await run(disk.open(log.segments.active.path(".log")));
+  await run(file.writev([Buffer.alloc(20)], 0));
+  await run(file.close());
+  const reported: (Log | undefined)[] = [];
+  logs.setCorruptionListener(() => reported.push(logs.log("t", 0)));
+
+  const move = await run(logs.beginMove(ID, otherThan(logs.pathOf("t", 0))));
+  await run(move.copy());
+  const moved = await run(
+    move.complete({ highWatermark: () => 10, assign: () => Promise.resolve() }),
+  );
+
+  expect(moved.corruptRanges).toMatchObject([{ offset: 8 }]);
+  expect(reported.includes(moved)).toBe(true);
+});
+
 describe("a log that has lost segments before its move", () => {
   /** Checks that the move fails, and starts reopening the source. */
   async function moveWithout(firstLostIndex: number) {
