@@ -49,7 +49,7 @@ export function snappyDecompress(input: Buffer, maxBytes: number): Buffer {
 export function snappyCompress(input: Buffer): Buffer {
   encoder ??= snappyCompressor();
   const header = Buffer.alloc(XERIAL_HEADER_BYTES);
-  XERIAL_MAGIC.copy(header);
+  header.set(XERIAL_MAGIC);
   header.writeInt32BE(1, 8);
   header.writeInt32BE(1, 12);
   const chunks: Uint8Array[] = [header];
