@@ -1,13 +1,13 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createBroker, type EmbeddedBroker } from "../../src/index.ts";
 import { killProcessesIn } from "../support/child-processes.ts";
 import { KafkaProcess } from "../support/kafka-process.ts";
 import { KafkaTools } from "../support/kafka-tools.ts";
 import { conformanceConfig, saslConformance } from "../support/sasl/conformance.ts";
-import { TEXT_SALT } from "../support/sasl/credentials.ts";
+import { bearerMessage, TEXT_SALT, TokenIssuer } from "../support/sasl/credentials.ts";
 import { SaslPeer } from "../support/sasl/peer.ts";
 import { until } from "../support/until.ts";
 
@@ -50,6 +50,41 @@ describe("Apache Kafka", () => {
     await until(async () => (await saltOf()) !== "", "the broker has the credential");
     expect(await saltOf()).toMatch(TEXT_SALT);
   });
+});
+
+test("both accept a token for any audience if they may leave it unverified", async () => {
+  const own = await mkdtemp(join(folder, "audience-"));
+  const all = await conformanceConfig(own);
+  const issuer = new TokenIssuer();
+  await writeFile(join(own, "jwks.json"), issuer.jwks);
+  const config = {
+    ...Object.fromEntries(Object.entries(all).filter(([key]) => !key.endsWith(".audience"))),
+    "sasl.oauthbearer.allow.unverified.audience": true,
+  };
+  const kafka = await KafkaProcess.create({
+    folder: join(own, "kafka"),
+    listeners: [{ name: "SASL_PLAINTEXT" }],
+    properties: config,
+    flags: [
+      `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${all["sasl.oauthbearer.jwks.endpoint.url"]}`,
+    ],
+  });
+  onTestFinished(() => kafka.kill9());
+  await using broker = await createBroker({
+    config: {
+      ...config,
+      listeners: "SASL_PLAINTEXT://127.0.0.1:0",
+      "inter.broker.listener.name": "SASL_PLAINTEXT",
+    },
+  });
+  const message = bearerMessage(issuer.token({ aud: "account" }));
+  for (const port of [
+    kafka.portOf("SASL_PLAINTEXT"),
+    Number(broker.bootstrapServers.split(":")[1]),
+  ]) {
+    const outcome = await SaslPeer.over(port, (peer) => peer.begin("OAUTHBEARER", message));
+    expect(outcome).toBe("NONE");
+  }
 });
 
 describe("kafka-configs", () => {
