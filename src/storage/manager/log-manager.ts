@@ -527,7 +527,7 @@ export class LogManager {
     });
   }
 
-  /** Puts a log into service. Only then can the listener find it, so it gets the corruption that the recovery has found. */
+  /** Registers a log, and then reports the corruption that its recovery has found. The listener looks up only registered logs. */
   #addLog(directory: LogDirectory, key: string, id: PartitionId, log: Log): void {
     directory.addLog(key, log);
     if (log.corruptRanges.length > 0) this.#onCorruption(id);

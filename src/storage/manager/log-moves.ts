@@ -54,7 +54,7 @@ export interface LogMovesDependencies {
     id: PartitionId,
     config: LogConfig,
   ) => Promise<Log>;
-  /** Puts an opened log into service. */
+  /** Registers an opened log in its directory, and reports its corruption for repair. */
   readonly addLog: (directory: LogDirectory, key: string, id: PartitionId, log: Log) => void;
   readonly removal: LogRemoval;
 }

@@ -6,7 +6,7 @@ import { sharedBroker } from "../../support/shared-broker.ts";
 import { sharedClient } from "../../support/shared-client.ts";
 
 /**
- * APIs that Kafka 4.3 clients know and that docs/reference/differences.md lists as not implemented.
+ * APIs that Kafka 4.4 clients know and that docs/reference/differences.md lists as not implemented.
  */
 const NOT_BUILT_YET = /DelegationToken|Share|Streams|Telemetry|UnregisterController/;
 
