@@ -2,6 +2,7 @@ import { assert, must } from "../base/assert.ts";
 import { ignore } from "../base/ignore.ts";
 import { ClusterError } from "../client/errors.ts";
 import { sleep } from "../client/wait.ts";
+import { isCancellation, withRulesIn } from "./cancellation.ts";
 import type { ApplicationControl } from "./model/application.ts";
 import { playCombination } from "./play-combination.ts";
 import { playDependencyStep } from "./dependency-steps.ts";
@@ -24,7 +25,7 @@ import { type Scenarios, unknownScenario } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
 import { capabilitiesFor, isApplicationFault } from "./table.ts";
 import { needsOf, stepNameOf } from "./target-limits.ts";
-import type { Target, TargetSession, TriggerApi } from "./model/fault-target.ts";
+import type { Target, TriggerApi } from "./model/fault-target.ts";
 import type { ScenarioResult } from "./model/types.ts";
 
 /** How long a scenario waits for a request. Clients commit offsets automatically every 5 seconds. */
@@ -135,11 +136,16 @@ export class PlanPlayer {
   }
 
   async #play(group: StepGroup, onOpen: () => void): Promise<void> {
-    const { target, application } = this.#dependencies;
+    const { target } = this.#dependencies;
+    using rules = new DisposableStack();
+    const application = withRulesIn(rules, this.#dependencies.application);
     const session = await target.open({ scenario: group.scenario, apis: group.apis });
     onOpen();
     if (!this.isStopped) this.played.push(...group.steps, ...(group.overlapping ?? []));
-    if (group.overlapping !== undefined) return this.#playBoth(group, group.overlapping, session);
+    if (group.overlapping !== undefined) {
+      await this.#playBoth(group, group.overlapping, { session, application });
+      return;
+    }
     try {
       await this.#report(group.name, [], (log) => group.play({ session, application, log }));
     } finally {
@@ -150,9 +156,9 @@ export class PlanPlayer {
   async #playBoth(
     group: StepGroup,
     second: readonly FaultStep[],
-    session: TargetSession,
+    { session, application }: Pick<StepContext, "session" | "application">,
   ): Promise<void> {
-    const { target, application } = this.#dependencies;
+    const { target } = this.#dependencies;
     const sentences: string[] = [];
     const overlap = new Overlap(
       {
@@ -193,6 +199,7 @@ export class PlanPlayer {
         (isSkipped === true ? skipReasons : steps).push(sentence);
       });
     } catch (error) {
+      if (isCancellation(error)) metTraffic = steps.length > 0;
       this.#abort();
       throw error;
     } finally {

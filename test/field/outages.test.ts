@@ -152,7 +152,5 @@ test("an interrupted run does not wait for the end of an outage", TIMEOUT, async
     outageMs: 3_600_000,
     signal: interrupted.signal,
   });
-  expect(report.run.scenarios).toMatchObject([
-    { steps: ["All nodes crashed, for an outage of 3600000 ms."] },
-  ]);
+  expect(report.run.scenarios).toMatchObject([{ steps: ["All nodes crashed."] }]);
 });

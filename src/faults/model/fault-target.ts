@@ -197,8 +197,13 @@ export interface Target {
    * cannot finish between the two. The audit attributes the session's faults to `scenario`.
    */
   open(options: SessionOptions): Promise<TargetSession>;
-  /** Ends the waits for a request in all sessions so far, and resolves when they have closed. */
+  /**
+   * Ends the waits in all sessions so far, and resolves when they have closed. A step that has begun injects its remaining
+   * faults, because they may reveal a loss even if the application has exited.
+   */
   cancel(): Promise<void>;
+  /** Like `cancel`, but no further fault follows: the sessions' calls reject (see `isCancellation`). */
+  abort(): Promise<void>;
   /** Like `TargetSession.expireClients`, for a process that has exited by itself. It waits for no session. */
   expireClients(expiry: ClientExpiry): Promise<readonly string[]>;
 }

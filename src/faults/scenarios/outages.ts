@@ -114,7 +114,8 @@ async function keepDown(
 
 async function keepAllDown(run: ScenarioRun, durationMs: number): Promise<void> {
   await run.inject({ kind: "kill", nodes: ["all"] });
-  run.log(`All nodes crashed, for an outage of ${durationMs} ms.`);
+  run.log("All nodes crashed.");
   // Unlike `wait`, this ends when the run does.
   await run.failRequestsFor(durationMs, []);
+  if (!(await run.isCancelled())) run.log(`They stayed down for ${durationMs} ms.`);
 }

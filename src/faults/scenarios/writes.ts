@@ -128,9 +128,7 @@ export const THROTTLING: Scenario = {
   apis: [...WRITES, ...FETCHES],
   needs: ["requests"],
   async play(run) {
-    run.log(
-      `For ${THROTTLING_MS} ms, each write and fetch was throttled by ${THROTTLE.delayMs} ms.`,
-    );
+    run.log(`Writes and fetches were throttled by ${THROTTLE.delayMs} ms.`);
     await run.failRequestsFor(THROTTLING_MS, [
       { api: "Produce", ...THROTTLE },
       { api: "Fetch", ...THROTTLE },

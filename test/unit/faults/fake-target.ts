@@ -102,6 +102,10 @@ export class FakeTarget implements Target {
     return this.#mutex.settled();
   }
 
+  abort(): Promise<void> {
+    return this.cancel();
+  }
+
   #session(onClosed: () => void): TargetSession {
     const log = (call: string): Promise<void> => Promise.resolve(void this.calls.push(call));
     let hasDependencyFault = false;

@@ -93,7 +93,7 @@ const scenarioAim = {
 };
 const scenarioResult = z.object({
   name: z.string(),
-  metTraffic: z.boolean().describe("False only if the scenario was cancelled before it could act"),
+  metTraffic: z.boolean().describe("False only if the scenario was cancelled"),
   steps: z.array(z.string()),
 });
 
@@ -375,7 +375,7 @@ const TABLE = {
   cancelScenarios: {
     group: "Scenarios",
     kind: "mutation",
-    summary: "Stop the scenarios that wait for traffic, and wait for the one in progress",
+    summary: "Stop all scenarios before their next fault, and restore the cluster",
     input: nothing,
     output: nothing,
   },

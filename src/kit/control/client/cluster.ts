@@ -518,7 +518,7 @@ export class Cluster {
     return { ...result, steps: [...result.steps, "The application crashed."] };
   }
 
-  /** Ends the scenarios that wait for a request, and resolves when the one in progress has restored the cluster. */
+  /** Ends all scenarios before their next fault, and resolves when the one in progress has restored the cluster. */
   async cancelScenarios(): Promise<void> {
     await this.#connection.call("cancelScenarios", {});
   }

@@ -10,6 +10,7 @@ export function aimedAt(monitor: Pick<Monitor, "isBystander">, target: Target): 
   return {
     capabilities: () => target.capabilities(),
     cancel: () => target.cancel(),
+    abort: () => target.abort(),
     expireClients: (expiry) => target.expireClients(expiry),
     async open(options) {
       const session = await target.open(options);

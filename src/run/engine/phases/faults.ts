@@ -175,6 +175,11 @@ export class FaultPhase {
     await this.#armed;
   }
 
+  /** Keeps the step in progress from injecting its remaining faults. Call `stop` too. */
+  abort(): Promise<void> {
+    return this.#dependencies.target.abort();
+  }
+
   /** Records how the plan has changed since the last call. Call it after the application's last request too. */
   recordPlan(): void {
     const { strategy, timeline } = this.#dependencies;

@@ -3,6 +3,7 @@ import { ignore } from "../../../base/ignore.ts";
 import { errorBodyOf } from "../../../client/errors.ts";
 import type { RunPhase } from "../../../audit/report/model/reporter.ts";
 import { formatSeconds } from "../../../audit/report/text/values.ts";
+import { isCancellation } from "../../../faults/cancellation.ts";
 import type { RunConfig } from "../config/config.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
@@ -70,6 +71,9 @@ export class Phases {
     // feed stops.
     const stop = () => Promise.all([faults.stop(), tracker.stopFeed()]);
     signal.addEventListener("abort", () => void stop().catch(ignore));
+    // Without a time limit, a signal is the regular end. The run can then pass, so its last step must be whole.
+    if (this.#config.durationMs !== Infinity)
+      interrupted.addEventListener("abort", () => void faults.abort().catch(ignore));
     enter("baseline");
     try {
       try {
@@ -81,7 +85,8 @@ export class Phases {
         await faults.stop();
       }
     } catch (error) {
-      state.append({ kind: "engine-error", error: errorBodyOf(error).message });
+      if (!interrupted.aborted || !isCancellation(error))
+        state.append({ kind: "engine-error", error: errorBodyOf(error).message });
     } finally {
       // Abort any wait that is still in progress, so that its timer does not keep the process alive.
       ended.abort();

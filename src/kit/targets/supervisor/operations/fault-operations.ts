@@ -93,7 +93,7 @@ export const FAULT_OPERATIONS = {
   },
 
   async cancelScenarios(supervisor) {
-    await supervisor.target.cancel();
+    await supervisor.target.abort();
     return {};
   },
 } satisfies Partial<Handlers>;

@@ -1,14 +1,16 @@
 import { must } from "../../../../base/assert.ts";
 import { ClusterError, messageOf } from "../../../../client/errors.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../../../client/wait.ts";
+import { CANCELLED, isCancellation } from "../../../../faults/cancellation.ts";
 import { playCombination } from "../../../../faults/play-combination.ts";
 import { playScenario } from "../../../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../faults/scenarios/built-in.ts";
 import type { AnyScenario } from "../../../../faults/selection.ts";
-import type { Target, TargetSession } from "../../../../faults/model/fault-target.ts";
+import type { TargetSession } from "../../../../faults/model/fault-target.ts";
 import type { ScenarioAim } from "../../../../faults/model/types.ts";
 import type { StartedScenario } from "../../../control/api/active-faults.ts";
 import type { InputOf, OutputOf } from "../../../control/api/operations.ts";
+import type { ClusterTarget } from "./target.ts";
 
 type ScenarioResult = OutputOf<"scenario">;
 
@@ -24,13 +26,13 @@ export class StartedScenarios {
   }
 
   /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
-  async start(target: Target, input: InputOf<"scenario">): Promise<number> {
+  async start(target: ClusterTarget, input: InputOf<"scenario">): Promise<number> {
     const { name } = input;
     const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
     const { apis } = scenario;
     const opening = target.open({ scenario: name, apis });
-    const playing = opening.then((session) => play(session, scenario, input));
-    const started: StartedScenario = { ...input };
+    const started: StartedScenario = { ...input, steps: [] };
+    const playing = opening.then((session) => play(target, session, scenario, started));
     playing.then(
       (result) => (started.result = result),
       (error: unknown) => (started.error = messageOf(error)),
@@ -50,22 +52,31 @@ export class StartedScenarios {
 
 /** Plays a scenario. Rejects with `INVALID_STATE` if it has tested nothing, unless it was cancelled. */
 async function play(
+  target: ClusterTarget,
   session: TargetSession,
   scenario: AnyScenario,
-  { name, ...aim }: InputOf<"scenario">,
+  { name, steps, ...aim }: StartedScenario,
 ): Promise<ScenarioResult> {
-  const steps: string[] = [];
   const skipReasons: string[] = [];
   const log = (sentence: string, isSkipped?: boolean): void => {
     (isSkipped === true ? skipReasons : steps).push(sentence);
   };
   try {
     const context = { session, application: null, log };
-    const metTraffic = await ("state" in scenario
-      ? playCombination(scenario, { scenario: name, ...aim }, context)
-      : playScenario(scenario, aim, context));
+    const metTraffic = await (
+      "state" in scenario
+        ? playCombination(scenario, { scenario: name, ...aim }, context)
+        : playScenario(scenario, aim, context)
+    ).catch((error: unknown) => {
+      if (isCancellation(error)) return false;
+      throw error;
+    });
+    if (await session.isCancelled()) {
+      // Empty steps mean that nothing was injected, and a scenario that has begun may not have logged its fault yet.
+      if (target.scenario !== null) steps.push(CANCELLED);
+      return { name, metTraffic: false, steps };
+    }
     if (metTraffic && skipReasons.length === 0) return { name, metTraffic, steps };
-    if (await session.isCancelled()) return { name, metTraffic: false, steps };
     const problem = metTraffic
       ? `had nothing to test. ${[...steps, ...skipReasons].join(" ")}`
       : describeMiss(scenario, aim);

@@ -1,6 +1,7 @@
 import { assert } from "../../../../base/assert.ts";
 import { ignore } from "../../../../base/ignore.ts";
 import { KeyedMutex } from "../../../../base/keyed-mutex.ts";
+import { abortable } from "../../../../faults/cancellation.ts";
 import type { Capability } from "../../../../faults/model/faults.ts";
 import type {
   ClientExpiry,
@@ -21,6 +22,7 @@ interface OpenSessions {
   readonly scenario: string | null;
   readonly session: ClusterSession;
   readonly cancelled: AbortSignal;
+  readonly aborted: AbortSignal;
   /** Resolves when the overlapping session has closed. Null if there has been none. */
   overlap: Promise<void> | null;
 }
@@ -43,6 +45,7 @@ export class ClusterTarget implements Target {
   #current: OpenSessions | null = null;
   #unclosedCount = 0;
   #cancellation = new AbortController();
+  #abortion = new AbortController();
 
   constructor(dependencies: TargetDependencies, nodes: readonly SupervisedNode[]) {
     this.#dependencies = dependencies;
@@ -73,17 +76,24 @@ export class ClusterTarget implements Target {
     return this.#mutex.settled();
   }
 
-  #openNext(scenario: string | null, apis: readonly string[]): Promise<ClusterSession> {
+  abort(): Promise<void> {
+    this.#abortion.abort();
+    this.#abortion = new AbortController();
+    return this.cancel();
+  }
+
+  #openNext(scenario: string | null, apis: readonly string[]): Promise<TargetSession> {
     const { main } = this.#dependencies.gate;
     const cancelled = this.#cancellation.signal;
+    const aborted = this.#abortion.signal;
     this.#unclosedCount += 1;
     return new Promise((onOpen) => {
       void this.#mutex.run("session", async () => {
         await new Promise<void>((onClosed) => {
           const session = this.#newSession("main", cancelled, onClosed);
-          this.#current = { scenario, session, cancelled, overlap: null };
+          this.#current = { scenario, session, cancelled, aborted, overlap: null };
           main.hold(apis);
-          onOpen(session);
+          onOpen(abortable(session, aborted));
         });
         const overlap = this.#current?.overlap ?? null;
         if (overlap !== null) {
@@ -97,17 +107,18 @@ export class ClusterTarget implements Target {
     });
   }
 
-  #openOverlapping(apis: readonly string[]): ClusterSession {
+  #openOverlapping(apis: readonly string[]): TargetSession {
     const { overlapping } = this.#dependencies.gate;
     const current = this.#current;
     assert(current?.overlap === null, "one session overlaps with a session that is open");
     let onClosed: () => void = ignore;
     current.overlap = new Promise((resolve) => (onClosed = resolve));
     overlapping.hold(apis);
-    return this.#newSession("overlapping", current.cancelled, () => {
+    const session = this.#newSession("overlapping", current.cancelled, () => {
       overlapping.open();
       onClosed();
     });
+    return abortable(session, current.aborted);
   }
 
   #newSession(

@@ -12,7 +12,7 @@ test("an interruption stops the feed, on which a scenario may be waiting", async
     application: { exited: new Promise(ignore), start: () => "it was interrupted" },
     tracker: { stopFeed: () => feed.abort() },
     state: { append: ignore },
-    faults: { arm: () => fedOut, stop: () => fedOut },
+    faults: { arm: () => fedOut, stop: () => fedOut, abort: () => fedOut },
     enter: ignore,
   } as unknown as PhaseDependencies;
   const running = new Phases(dependencies, { situation: { isService: true } } as RunConfig).run(

@@ -1,0 +1,69 @@
+// How a step learns that its user has cancelled it: its next call of the session rejects.
+import { ClusterError } from "../client/errors.ts";
+import type { ApplicationControl } from "./model/application.ts";
+import type { CallRule, DependencyControl } from "./model/dependency.ts";
+import type { TargetSession } from "./model/fault-target.ts";
+
+export const CANCELLED = "The scenario was cancelled.";
+
+/** The calls with which a step ends its faults, and learns that it should. They never reject. */
+const ENDINGS: ReadonlySet<keyof TargetSession> = new Set([
+  "isCancelled",
+  "release",
+  "releaseAll",
+  "endHold",
+  "endRequestFaults",
+  "endApplicationFault",
+  "endDependencyFault",
+  "close",
+]);
+/** The calls whose fault takes effect once they have begun. They resolve, so that the step reports that fault. */
+const IRREVOCABLE: ReadonlySet<keyof TargetSession> = new Set([
+  "inject",
+  "moveLeaders",
+  "failRequest",
+  "beginApplicationFault",
+]);
+
+/**
+ * Returns a view of a session whose calls reject once `signal` has aborted. So does a wait that is in progress then,
+ * because the step would take its early end for a result.
+ */
+export function abortable(session: TargetSession, signal: AbortSignal): TargetSession {
+  const check = (): void => {
+    // No step treats this code as an outcome from which it can go on.
+    if (signal.aborted) throw new ClusterError("CLOSED", CANCELLED);
+  };
+  return new Proxy(session, {
+    get(_, name: keyof TargetSession) {
+      if (typeof session[name] !== "function") return session[name];
+      return async (...args: unknown[]): Promise<unknown> => {
+        if (!ENDINGS.has(name)) check();
+        const result: unknown = await Reflect.apply(session[name], session, args);
+        if (!ENDINGS.has(name) && !IRREVOCABLE.has(name)) check();
+        return result;
+      };
+    },
+  });
+}
+
+/** Whether an error is that of an `abortable` session, which may be in another process. */
+export function isCancellation(error: unknown): boolean {
+  return error instanceof ClusterError && error.message === CANCELLED;
+}
+
+/** Returns a view of an application whose faults on calls end with `stack`, also those of a step that was cut short. */
+export function withRulesIn(
+  stack: DisposableStack,
+  application: ApplicationControl | null,
+): ApplicationControl | null {
+  if (application === null) return null;
+  const { dependencies, schemaRegistry: registry } = application;
+  const addTo = (control: Pick<DependencyControl, "add">) => (rule: CallRule) =>
+    stack.adopt(control.add(rule), (active) => active.end());
+  return {
+    ...application,
+    dependencies: dependencies && { list: () => dependencies.list(), add: addTo(dependencies) },
+    schemaRegistry: registry && { callers: () => registry.callers(), add: addTo(registry) },
+  };
+}
