@@ -48,6 +48,7 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
     offsetsTopic: metadata.offsetsTopic,
     finalLogs: logs.filter((log) => isProxied || topicsById.get(log.topicId)?.deletedMs === null),
     isCutShort: copies === null,
+    hasMissingLogs: copies === null || problems.length > 0,
     get incomplete() {
       return [...timeline.problems, ...problems];
     },

@@ -176,7 +176,7 @@ function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
     clientIds: namesIn([a, b], "clientIds"),
     sent: sumOf("sent"),
     acknowledged: sumOf("acknowledged"),
-    stored: sumOf("stored"),
+    stored: a.stored === null || b.stored === null ? null : sumOf("stored"),
     delivered: sumOf("delivered"),
     ...((a.accepted ?? b.accepted) !== undefined && {
       accepted: sumOf("accepted"),

@@ -19,6 +19,7 @@ import type { Library } from "../results/cause.ts";
 import { causeOf, type NonDelivery } from "../results/non-delivery.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
+import { CONSOLE_CLIENT_ID } from "../../../intercept/call.ts";
 import { traitsOf } from "../../../timeline/target-traits.ts";
 
 /** The clients that limit their retries by default make at most this many attempts. */
@@ -80,7 +81,8 @@ function failedRecordsOf(evidence: Evidence, histories: readonly RecordHistory[]
   if (evidence.source.hasMissingEvents) return [];
   return histories.flatMap(({ attempts, copies, key, keyHash }) => {
     const last = attempts.at(-1)?.send;
-    if (last?.outcome !== "failed") return [];
+    // The console has shown the failure to its user.
+    if (last?.outcome !== "failed" || last.clientId === CONSOLE_CLIENT_ID) return [];
     if (copies.some((copy) => copy.log.slotAt(copy.offset) !== "aborted")) return [];
     // Under acks=0 the record is `lost`. A transaction that did not commit has promised none of its records.
     if (last.acks === 0 || isUncommitted(evidence, last)) return [];

@@ -126,8 +126,8 @@ export interface AuditTotals {
   readonly sent: number;
   /** Acknowledged, or received under acks=0. */
   readonly acknowledged: number;
-  /** In the logs at the time of the audit. */
-  readonly stored: number;
+  /** In the logs at the time of the audit. Null if a log could not be read. */
+  readonly stored: number | null;
   /** Delivered to consumers, including redeliveries. */
   readonly delivered: number;
   /**

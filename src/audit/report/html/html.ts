@@ -6,7 +6,7 @@ import { card, type Content, type Markup, markup, prose, section } from "../text
 import { renderPage } from "./page.ts";
 import type { Part, Report, RunDetails } from "../model/reporter.ts";
 import { describeDetails } from "../summary/scope.ts";
-import { MATRIX_STYLES, renderStateMatrix } from "./state-matrix.ts";
+import { MATRIX_STYLES, renderStateMatrix, renderStepName } from "./state-matrix.ts";
 import { describeStepTotals } from "../summary/steps.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "../summary/target-text.ts";
 import { countOf, formatCount, formatCounts, formatList } from "../text/grammar.ts";
@@ -16,6 +16,7 @@ import {
   formatQuote,
   formatSeconds,
   formatStepTime,
+  partitionName,
 } from "../text/values.ts";
 import { printable } from "../text/printable.ts";
 import { renderTimeline } from "./timeline.ts";
@@ -50,7 +51,7 @@ export function renderHtml(report: Report): string {
 ${renderTotals(report)}
 ${section("Findings", groups.map(renderGroup))}
 ${renderStateMatrix(report, groups)}
-${section("Timeline", timelineCards(report))}
+${section("Timeline", timelineCards(report, groups))}
 ${section("Parts", (report.parts ?? []).map(renderPart))}
 ${renderCoverage(report.exploration?.points ?? [])}
 ${section("Warnings", report.warnings.map(renderWarning))}
@@ -107,8 +108,8 @@ function renderQuotes(quotes: readonly Quote[] | undefined): Content {
 
 /** A row of tiles: the sum of the ids or, without ids, the records, and the number of faults. */
 function renderTotals({ totals, timeline }: Report): Markup {
-  const tile = (name: string, count: number): Markup =>
-    markup`<div><dt>${name}</dt><dd>${formatCount(count)}</dd></div>`;
+  const tile = (name: string, count: number | null): Markup =>
+    markup`<div><dt>${name}</dt><dd>${count === null ? "Unknown" : formatCount(count)}</dd></div>`;
   const [noun, counts] =
     totals.accepted === undefined
       ? ["Records", recordCountsOf(totals)]
@@ -118,8 +119,11 @@ function renderTotals({ totals, timeline }: Report): Markup {
 }
 
 /** Several trials have their timelines in their own reports. */
-function timelineCards(report: Report): Markup[] {
-  const { timeline, findings } = report;
+function timelineCards(report: Report, groups: readonly ShownGroup[]): Markup[] {
+  const { timeline } = report;
+  // The timeline has space for few partitions. Those of the open traces come first.
+  const examples = groups.map(({ findings: [first] }) => first);
+  const findings = [...new Set([...examples, ...report.findings])];
   if (trialsOf(report) !== undefined || timeline.endMs <= timeline.startMs) return [];
   return [card(markup`${renderTimeline(timeline, findings)}${faultTable(timeline)}`)];
 }
@@ -149,7 +153,7 @@ function renderGroup(group: ShownGroup, index: number, all: readonly ShownGroup[
   return markup`<article class="card ${group.severity}" id="finding-${index + 1}">
 <h3><span class="badge">${trial?.name ?? group.severity}</span> ${group.title} <code>${group.kind}</code></h3>
 ${isFirstOfTrial && "plan" in trial && renderPlan(trial)}
-${group.steps.length > 0 && fields({ After: codes(group.steps) })}
+${group.steps.length > 0 && fields({ After: group.steps.map((name) => markup`<div>${renderStepName(name)}</div>`) })}
 ${renderFix(group.fix.text)}
 ${renderKnown(group)}
 ${renderFindings(group)}
@@ -211,6 +215,7 @@ function renderFinding(finding: Finding, isTraceOpen: boolean): Markup {
   return markup`<div class="finding"><p>${finding.message}</p>${fields({
     Cause: prose(finding.cause),
     Fault: fault !== null && describeFault(fault, originMs),
+    Partition: finding.topic !== null && partitionName(finding),
     Offsets: offsets.length > 0 && formatOffsets(offsets, MAX_LISTED_ITEMS),
     "Sample keys": codes(sampleKeys),
     "Sample ids": codes(finding.sampleIds ?? []),

@@ -3,7 +3,7 @@ import type { StepResult } from "../../checks/verdict/steps.ts";
 import { COMBINATIONS, partsOf, STATE_NAMES } from "../../../faults/combinations/table.ts";
 import { card, type Content, type Markup, markup, section } from "../text/markup.ts";
 import type { Report } from "../model/reporter.ts";
-import { labelOfResult } from "../summary/steps.ts";
+import { labelOfResult, titleOfStep } from "../summary/steps.ts";
 import type { ShownGroup } from "../summary/verdict.ts";
 
 /** The CSS class of each result. The classes are the coverage map's. */
@@ -22,6 +22,7 @@ export const MATRIX_STYLES = `
 .matrix tbody th { border-top: 1px solid var(--border); color: var(--text); font-weight: 400; }
 .matrix tbody th[scope="rowgroup"] { padding-top: 14px; color: var(--muted); font-weight: 600; }
 .matrix .cell { display: block; width: fit-content; }
+.matrix small { display: block; min-width: 150px; color: var(--muted); white-space: normal; }
 .matrix .cell + .cell { margin-top: 2px; }
 .matrix thead th:not(:first-child) { padding-left: 8px; }
 `;
@@ -48,7 +49,9 @@ export function renderStateMatrix(report: Report, groups: readonly ShownGroup[])
   const cells = Array.from(stepsByName.keys(), (name) => cellOf(name, report));
   const states = STATE_NAMES.filter((state) => cells.some((cell) => cell.state === state));
   const renderCell = (cell: Cell | undefined): Markup =>
-    markup`<td>${cell !== undefined && renderResults(cell.name, stepsByName.get(cell.name) ?? [], groups)}</td>`;
+    cell === undefined
+      ? markup`<td></td>`
+      : markup`<td>${renderResults(cell.name, stepsByName.get(cell.name) ?? [], groups)}<small>${renderStepName(cell.name)}</small></td>`;
   const renderRows = (shown: readonly Cell[]): Markup[] =>
     Array.from(
       Map.groupBy(shown, ({ row }) => row),
@@ -69,6 +72,12 @@ export function renderStateMatrix(report: Report, groups: readonly ShownGroup[])
 <tbody>${divider}${renderRows(others)}</tbody>
 </table></div>`),
   ]);
+}
+
+/** Names a step as the terminal does: by what it does, and by its name for `--faults`. */
+export function renderStepName(name: string): Markup {
+  const title = titleOfStep(name);
+  return markup`${title !== name && `${title} `}<code>${name}</code>`;
 }
 
 /** A named sequence and a plan's single fault count as steady. */

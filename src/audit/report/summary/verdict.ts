@@ -248,7 +248,7 @@ export function recordCountsOf({
   acknowledged,
   stored,
   delivered,
-}: AuditTotals): Record<string, number> {
+}: AuditTotals): Record<string, number | null> {
   return { ...(sent > 0 && { sent, acknowledged, stored }), ...(delivered > 0 && { delivered }) };
 }
 

@@ -12,9 +12,14 @@ export function formatCount(count: number): string {
   return count.toLocaleString("en-US");
 }
 
-/** For example "1,200 sent, 7 stored". */
-export function formatCounts(counts: Readonly<Record<string, number>>, separator = ", "): string {
-  const texts = Object.entries(counts).map(([name, count]) => `${formatCount(count)} ${name}`);
+/** For example "1,200 sent, 7 stored". A null count is unknown. */
+export function formatCounts(
+  counts: Readonly<Record<string, number | null>>,
+  separator = ", ",
+): string {
+  const texts = Object.entries(counts).map(
+    ([name, count]) => `${count === null ? "an unknown number" : formatCount(count)} ${name}`,
+  );
   return texts.join(separator);
 }
 

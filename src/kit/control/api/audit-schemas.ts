@@ -161,7 +161,7 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     clientIds: texts,
     sent: z.int(),
     acknowledged: z.int(),
-    stored: z.int(),
+    stored: z.int().nullable().describe("Null if a log could not be read"),
     delivered: z.int(),
     accepted: z.int().optional(),
     arrived: z.int().optional(),

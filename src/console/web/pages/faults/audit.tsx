@@ -18,7 +18,7 @@ import { Tile, Tiles } from "../../components/tiles.tsx";
 import { control } from "../../data/client.ts";
 import { useAction } from "../../data/use-action.ts";
 import { useQuery } from "../../data/use-poll.ts";
-import { textOf } from "../../text/form.ts";
+import { optionalNumberOf, textOf } from "../../text/form.ts";
 import { formatDuration, formatNumber, formatTime, UNKNOWN } from "../../text/format.ts";
 
 const TIMEOUT_MS = 120_000;
@@ -26,7 +26,21 @@ const TIMEOUT_MS = 120_000;
 const CURRENT_MS = 60_000;
 const TONES = { passed: "good", failed: "error", inconclusive: "warning" } as const;
 
+/** The options of the audit that its remedies name. */
+const FIELDS = [
+  { label: "Topics", name: "topics", placeholder: "All" },
+  { label: "Allow", name: "allow", placeholder: "No risk" },
+  {
+    label: "Failed writes (at most)",
+    name: "atMost",
+    type: "number",
+    placeholder: "None expected",
+  },
+] as const;
+
 const FINDING_COLUMNS: readonly Column<Finding>[] = [
+  // A record is lost by its fault, which may come long after its write.
+  { title: "Time", cell: ({ fault, endMs }) => formatTime(Math.max(fault?.startMs ?? 0, endMs)) },
   { title: "Finding", layout: "prose", cell: ({ message }) => printable(message) },
   { title: "Offsets", layout: "clipped", cell: ({ offsets }) => formatOffsets(offsets) || UNKNOWN },
   {
@@ -45,7 +59,7 @@ const FINDING_COLUMNS: readonly Column<Finding>[] = [
 ];
 
 /** The last audit, which may be in progress. It outlasts the page. */
-let latest: { readonly topics: string; readonly report: Promise<AuditReport> } | undefined;
+let latest: { readonly form: FormData; readonly report: Promise<AuditReport> } | undefined;
 
 export function AuditCard() {
   const action = useAction();
@@ -60,12 +74,14 @@ export function AuditCard() {
         onSubmit={(event) => {
           event.preventDefault();
           if (action.isRunning) return;
-          audit(textOf(new FormData(event.currentTarget), "topics"));
+          audit(new FormData(event.currentTarget));
           setReport(null);
           action.run(show);
         }}
       >
-        <Input label="Topics" name="topics" initial={latest?.topics ?? ""} placeholder="All" />
+        {FIELDS.map((field) => (
+          <Input key={field.name} {...field} initial={lastTextOf(field.name)} />
+        ))}
         <button class="primary" aria-disabled={action.isRunning}>
           {action.isRunning ? "Auditing…" : "Run the audit"}
         </button>
@@ -85,9 +101,19 @@ export function AuditCard() {
   );
 }
 
-function audit(text: string): void {
-  const topics = text.match(/[^\s,]+/g) ?? undefined;
-  latest = { topics: text.trim(), report: control("audit", { topics, timeoutMs: TIMEOUT_MS }) };
+function audit(form: FormData): void {
+  // A remedy puts each entry of `allow` in quotes.
+  const [topics, allow] = ["topics", "allow"].map(
+    (name) => textOf(form, name).match(/[^\s,"]+/g) ?? undefined,
+  );
+  const atMost = optionalNumberOf(form, "atMost");
+  const failedWrites = atMost === undefined ? undefined : { atMost };
+  const report = control("audit", { topics, allow, failedWrites, timeoutMs: TIMEOUT_MS });
+  latest = { form, report };
+}
+
+function lastTextOf(name: (typeof FIELDS)[number]["name"]): string {
+  return latest === undefined ? "" : textOf(latest.form, name).trim();
 }
 
 function Report({ report }: { report: AuditReport }) {
@@ -104,10 +130,16 @@ function Report({ report }: { report: AuditReport }) {
     <>
       <Notice tone={tone} title={`${verdict.toUpperCase()}: ${headline}`}>
         <p>
-          Audit of {latest?.topics || "all topics"} at {formatTime(endMs)}
+          Audit of {lastTextOf("topics") || "all topics"} at {formatTime(endMs)}
           {timeline && `, ${formatDuration(ageMs)} ago`}.
           {hasLaterFault === true && " A fault has been in force since then, so run it again."}
         </p>
+        {findings.length > 0 && (
+          <p>
+            An audit covers the cluster's whole life, so a finding and its fix stay in the result
+            after you have made that fix. To test it, use a new topic, and audit only that.
+          </p>
+        )}
         {[...doubts, ...notes].map((text) => (
           <p key={text}>{printable(text)}</p>
         ))}
@@ -115,7 +147,7 @@ function Report({ report }: { report: AuditReport }) {
       <Tiles>
         {Object.entries(recordCountsOf(totals)).map(([name, count]) => (
           <Tile key={name} label={`Records ${name}`}>
-            {formatNumber(count)}
+            {count === null ? "Unknown" : formatNumber(count)}
           </Tile>
         ))}
       </Tiles>

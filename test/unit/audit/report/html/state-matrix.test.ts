@@ -13,12 +13,15 @@ function runOf(steps: readonly Step[], changes: Partial<AuditReport> = {}): RunR
   return { ...auditReport({ steps, ...changes }), run: RUN };
 }
 
-/** Returns the texts of the table's cells, row by row. */
+/** Returns the texts of the table's cells without the names of the steps, row by row. */
 function tableOf(report: Report): string[][] {
   const table = /<div class="matrix".*?<\/table>/s.exec(renderHtml(report))![0];
   return Array.from(table.matchAll(/<tr>.*?<\/tr>/g), ([row]) =>
     Array.from(row.matchAll(/<t[hd].*?<\/t[hd]>/g), ([cell]) =>
-      cell.replaceAll(/(?:<.*?>)+/g, " ").trim(),
+      cell
+        .replace(/<small>.*<\/small>/, "")
+        .replaceAll(/(?:<.*?>)+/g, " ")
+        .trim(),
     ),
   );
 }
@@ -50,6 +53,14 @@ test.for<[string, Partial<AuditReport>]>([
   ["a doubt", { doubts: [{ code: "run-broke", reason: "", remedy: "" }] }],
 ])("a step keeps its result in a run with %s", ([, changes]) => {
   expect(tableOf(runOf([stepOf("lost-ack")], changes))[1]).toEqual(["lost-ack", "✓ passed"]);
+});
+
+test("a cell and a finding name their step as the terminal does", () => {
+  const name = "retrying/sigterm";
+  const html = renderHtml(
+    runOf([stepOf(name, "failed")], { findings: [{ ...LOST, steps: [name] }] }),
+  );
+  expect(html.split(`Stopped while output is retried <code>${name}</code>`)).toHaveLength(3);
 });
 
 test("a repeated step shows each of its results", () => {
