@@ -30,6 +30,9 @@ import type {
   TopicSummary,
 } from "./types.ts";
 
+/** Enough for a record of the default max size as hex, or for the cursor of 100,000 partitions. */
+export const MAX_CONSOLE_BODY_BYTES = 2 * 1024 * 1024;
+
 type Empty = Readonly<Record<string, never>>;
 type Topic = { readonly topic: string };
 type Group = { readonly group: string };

@@ -41,7 +41,10 @@ export interface Tail {
   readonly positions: string;
 }
 
-/** Texts that a record must contain, ignoring case. It matches if it contains all that are not empty. */
+/**
+ * Texts that a record must contain, ignoring case: in its bytes as UTF-8, or in the form of record-text.ts, such as hex. It
+ * matches if it contains all that are not empty.
+ */
 export interface RecordFilter {
   readonly key?: string | undefined;
   /** Searched in each header, written as `name=value`. */
@@ -54,6 +57,8 @@ export interface RecordFilter {
 export interface RecordPage {
   /** Oldest first, in either direction: by offset within a partition, and by timestamp between them. */
   readonly records: readonly TopicRecord[];
+  /** The scanned markers after the last stable offset, oldest first, whatever the filter. They decide `"pending"` records. */
+  readonly markers: readonly Marker[];
   /** The cursor for the records before the scanned range. Null if there are none. */
   readonly older: string | null;
   /** The cursor for the records after the scanned range, including those that are yet to be written. */
@@ -86,7 +91,7 @@ export interface TopicRecord {
   readonly producerId: number | null;
   /**
    * The outcome of the record's transaction, or null if it has none. `"pending"` is a record at or after
-   * the last stable offset, whose outcome the broker does not reveal yet. A marker has no key or value.
+   * the last stable offset, whose outcome only a later marker reveals. A marker has no key or value.
    */
   readonly transaction:
     | "committed"
@@ -95,6 +100,11 @@ export interface TopicRecord {
     | "commit-marker"
     | "abort-marker"
     | null;
+}
+
+/** The end of a producer's transaction in one partition. */
+export interface Marker extends Pick<TopicRecord, "partition" | "offset" | "producerId"> {
+  readonly outcome: "committed" | "aborted";
 }
 
 /** A key or value. It comes from a producer, so a page must show it as text only. */

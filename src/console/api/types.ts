@@ -214,8 +214,10 @@ export interface GroupSummary {
   readonly topics: readonly string[];
   /** The sum of the partitions' lags. Null if none is known. */
   readonly lag: number | null;
-  /** False if a partition of the topics has no leader that responds, or has records and no committed offset. The lag may then be higher. */
+  /** False if a partition of the topics has no leader that responds, has records and no committed offset, or counts in `beyondEndCount`. */
   readonly isLagComplete: boolean;
+  /** The number of partitions whose committed offset is beyond the high watermark, as after a loss of records. */
+  readonly beyondEndCount: number;
 }
 
 /** A group with its members. */
@@ -230,7 +232,7 @@ export interface PartitionLag {
   /** Null if the group has not committed an offset. */
   readonly committedOffset: number | null;
   readonly highWatermark: number | null;
-  /** The high watermark minus the committed offset. Null if either is unknown. */
+  /** The high watermark minus the committed offset. Null if either is unknown, or the commit is beyond the high watermark. */
   readonly lag: number | null;
   /** The member to which the partition is assigned, if any. */
   readonly memberId: string | null;

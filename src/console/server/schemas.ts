@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { input } from "../../base/schema-builders.ts";
 import { newPartitionCount } from "../../kit/control/api/schemas.ts";
+import { MAX_NAME_LENGTH } from "../../protocol/topic-names.ts";
 import type { ConsoleInput, ConsoleOperationName } from "../api/operations.ts";
 
 /** Kafka's strings have an int16 length in bytes, and a character takes up to three. */
@@ -52,7 +53,7 @@ export const INPUTS: { readonly [Name in ConsoleOperationName]: z.ZodType<Consol
     isolation: z.enum(["read_committed", "read_uncommitted"]).optional(),
   }),
   createTopic: input({
-    topic: name,
+    topic: name.max(MAX_NAME_LENGTH),
     partitions: newPartitionCount.optional(),
     replicationFactor: count.min(1).max(0x7fff).optional(),
     config: z.record(name, text).optional(),

@@ -16,6 +16,7 @@ import {
   type ConsoleOperationName,
   type ConsoleOutput,
   consolePathOf,
+  MAX_CONSOLE_BODY_BYTES,
 } from "../api/operations.ts";
 import { Attachment, type Target } from "./attachment.ts";
 import { addPageRoutes, pagesDirectory } from "./pages.ts";
@@ -23,9 +24,6 @@ import { recordOperationsOf } from "./record-operations.ts";
 import { INPUTS } from "./schemas.ts";
 import { topicOperationsOf } from "./topic-operations.ts";
 import { viewsOf } from "./views.ts";
-
-/** Enough for a record of the default max size as hex, or for the cursor of 100,000 partitions. */
-export const MAX_CONSOLE_BODY_BYTES = 2 * 1024 * 1024;
 
 /**
  * The headers of every response. Even if record data were ever taken for markup, the policy lets a page run

@@ -1,5 +1,5 @@
 import { Badge } from "./components/badge.tsx";
-import { RecoveryButtons } from "./components/node-buttons.tsx";
+import { RecoveryButtons } from "./components/recovery.tsx";
 import { Tabs } from "./components/tabs.tsx";
 import type { Cluster } from "./data/cluster.ts";
 import icon from "./icon.svg";
@@ -64,9 +64,7 @@ function OutageBanner({ outage, connection, nodes, hasControlApi, isServerLost }
     <div class="outage row" role="alert">
       <div class="grow">
         <strong>{headline}</strong> {age}
-        <p class="small" title={details}>
-          {details}
-        </p>
+        <p class="small">{details}</p>
       </div>
       {hasControlApi && !isServerLost && <RecoveryButtons nodes={nodes} />}
     </div>

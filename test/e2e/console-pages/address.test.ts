@@ -44,6 +44,13 @@ describe.skipIf(!hasBrowser)("the console of a healthy cluster", () => {
       { Name: "a", Partitions: "1.5", "Replication factor": "-1" },
       "Partitions: must be a whole number. Replication factor: must be at least 1",
     ],
+    [
+      "Topics",
+      "Create topic",
+      { Name: "a".repeat(250) },
+      "Name: must have a length of at most 249",
+    ],
+    ["Faults", "Advertise an address", { Address: "host" }, "Address: must be host:port"],
     ["Faults", "Inject a request fault", { Probability: "2" }, "Probability: must be at most 1"],
   ] as const)(
     "%s: %s with %j names the field and the remedy",

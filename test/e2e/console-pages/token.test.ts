@@ -40,6 +40,14 @@ test.skipIf(!hasBrowser)("the console shows the cluster only for the right token
     expect(page.url()).toBe(`${origin}/#/topics`);
     // Chromium logs the responses that have asked for the token.
     expect(problems.filter((text) => !text.includes("403"))).toEqual([]);
-    expect((await page.goto(`${origin}/wrong/`))?.status()).toBe(403);
+
+    expect((await fetch(`${origin}/old/`)).status).toBe(403);
+    for (const path of ["old", "old/"]) {
+      const stale = new User((await openUrl(`${origin}/${path}#/topics`)).page);
+      expect(await stale.page.evaluate("document.contentType")).toBe("text/html");
+      await stale.fill({ Token: TOKEN });
+      await stale.press("Connect");
+      await stale.sees(stale.rows("Topics"), "orders");
+    }
   }
 });

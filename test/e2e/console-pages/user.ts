@@ -68,6 +68,14 @@ export class User {
     await expect.poll(read, { timeout: WAIT_MS, interval: 100 }).toMatch(expected);
   }
 
+  /** Whether an element hides a part of its content. */
+  isCutOff(locator: Locator): Promise<boolean> {
+    type Box = Record<`${"scroll" | "client"}${"Width" | "Height"}`, number>;
+    return locator.evaluate(
+      (box: Box) => box.scrollWidth > box.clientWidth || box.scrollHeight > box.clientHeight,
+    );
+  }
+
   /** Checks the page with axe, and that it does not scroll sideways. */
   async checksAccessibility(): Promise<void> {
     // An update of the page while axe is running can cause a false violation, but not a lasting one.

@@ -2,6 +2,9 @@ import { describe, expect, inject, test } from "vitest";
 import { activeControllerOf } from "../kill/active-controller.ts";
 import { expectNothingLost, PLAN, printReport } from "../kill/cluster-report.ts";
 import { killClusterRounds, type Round } from "../kill/cluster-rounds.ts";
+import { checkRecords, checkTopics } from "../../support/console-checks.ts";
+import { startConsole } from "../../support/console-client.ts";
+import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { outputOf } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { Containers, docker } from "./containers.ts";
@@ -30,6 +33,34 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
       ]);
       await containers.close();
       expect(await containers.exitCodes()).toEqual([0, 0, 0]);
+    });
+  });
+
+  test("has a console that manages it, and follows the kill and the return of a leader", async () => {
+    await Containers.with({}, async (containers) => {
+      await containers.start();
+      const { api } = await startConsole(containers.bootstrap);
+      await api.until("overview", {}, ({ nodes }) => {
+        expect(nodes.map(({ isOnline }) => isOnline)).toEqual([true, true, true]);
+      });
+      await checkTopics(api, "holdfast");
+      await checkRecords(api, kafkaClient(...containers.bootstrap.split(",")));
+
+      const id = { topic: "browsed", partition: 0 };
+      const before = await api.readAll({ ...id, from: "newest" });
+      const { leader } = await api.call("partition", id);
+      await containers.kill9([leader!]);
+      await api.until("partition", id, (now) => {
+        expect(now).toMatchObject({ isCurrent: true, problems: ["under-replicated"] });
+        expect(now.isr).not.toContain(leader);
+      });
+      expect(await api.readAll({ ...id, from: "newest" })).toEqual(before);
+      await containers.start([leader!]);
+      await api.until(
+        "partitions",
+        { problem: "any" },
+        (page) => page.isComplete && page.total === 0,
+      );
     });
   });
 

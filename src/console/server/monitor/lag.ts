@@ -26,12 +26,15 @@ export function sampleGroup(
   const names = topicsOf(group);
   let lag: number | null = null;
   let isLagComplete = true;
+  let beyondEndCount = 0;
   for (const each of names.flatMap((topic) => topics.get(topic)?.partitions ?? [])) {
     const { topic, partition, logStartOffset, highWatermark } = each;
-    const partitionLag = lagOf(highWatermark, committedOffsets.get(topic)?.get(partition) ?? null);
+    const committedOffset = committedOffsets.get(topic)?.get(partition) ?? null;
+    const partitionLag = lagOf(highWatermark, committedOffset);
     if (partitionLag !== null) lag = (lag ?? 0) + partitionLag;
-    const isEmpty = highWatermark !== null && highWatermark === logStartOffset;
-    isLagComplete &&= isReported(each, reading) && (partitionLag !== null || isEmpty);
+    if (!isReported(each, reading)) isLagComplete = false;
+    else if (committedOffset === null) isLagComplete &&= highWatermark === logStartOffset;
+    else if (partitionLag === null) beyondEndCount += 1;
   }
   const summary = {
     groupId,
@@ -41,7 +44,8 @@ export function sampleGroup(
     memberCount: members.length,
     topics: names,
     lag,
-    isLagComplete,
+    isLagComplete: isLagComplete && beyondEndCount === 0,
+    beyondEndCount,
     isCurrent,
   };
   return { group, summary };
@@ -75,12 +79,8 @@ export function partitionLagsOf(group: Group, topics: Topics): PartitionLag[] {
 
 /** Whether a partition's leader has just reported its high watermark. */
 function isReported({ topic, partition, leader }: PartitionSummary, { brokers }: Reading): boolean {
-  return (
-    brokers
-      .get(leader ?? -1)
-      ?.offsets?.highWatermark.get(topic)
-      ?.get(partition) !== undefined
-  );
+  const broker = brokers.get(leader ?? -1);
+  return broker?.offsets?.highWatermark.get(topic)?.has(partition) === true && !broker.isLate;
 }
 
 function topicsOf({ committedOffsets, members }: Group): string[] {
@@ -90,6 +90,5 @@ function topicsOf({ committedOffsets, members }: Group): string[] {
 
 function lagOf(highWatermark: number | null, committedOffset: number | null): number | null {
   if (highWatermark === null || committedOffset === null) return null;
-  // The two offsets come from different requests, so the commit may be the newer one.
-  return Math.max(0, highWatermark - committedOffset);
+  return committedOffset > highWatermark ? null : highWatermark - committedOffset;
 }

@@ -30,6 +30,8 @@ export interface Reading {
 export interface BrokerReading {
   readonly isResponding: boolean;
   readonly offsets: LeaderOffsets | null;
+  /** Whether `offsets` are those of an earlier reading, because the broker is slow. */
+  readonly isLate: boolean;
   readonly groups: readonly Group[] | null;
   readonly transactions: readonly OpenTransaction[] | null;
 }
@@ -80,6 +82,10 @@ export class ClusterReader {
     const brokers = this.#client.brokers.filter(({ nodeId }) => listedIds.has(nodeId));
     this.#polls = new Map([...this.#polls].filter(([nodeId]) => listedIds.has(nodeId)));
     const led = partitionsByLeader(metadata);
+    // The commits are read first, so that one beyond a high watermark is not merely the newer of the two.
+    await Promise.all(
+      brokers.map((broker) => this.#pollsOf(broker).groups.refresh(() => readGroups(broker))),
+    );
     const [readings] = await Promise.all([
       Promise.all(brokers.map((broker) => this.#readBroker(broker, led.get(broker.nodeId) ?? []))),
       this.#maybeReadMinIsrs(metadata),
@@ -115,27 +121,30 @@ export class ClusterReader {
     return { metadata: read.metadata, isLatest: true };
   }
 
+  #pollsOf({ nodeId }: Broker): BrokerPolls {
+    return this.#polls.getOrInsertComputed(nodeId, () => ({
+      offsets: new Poll(this.#clock),
+      groups: new Poll(this.#clock),
+      transactions: new Poll(this.#clock),
+    }));
+  }
+
   async #readBroker(
     broker: Broker,
     led: readonly TopicPartitions[],
   ): Promise<readonly [number, BrokerReading]> {
-    const polls = this.#polls.get(broker.nodeId) ?? {
-      offsets: new Poll<LeaderOffsets>(this.#clock),
-      groups: new Poll<readonly Group[]>(this.#clock),
-      transactions: new Poll<readonly OpenTransaction[]>(this.#clock),
-    };
-    this.#polls.set(broker.nodeId, polls);
+    const polls = this.#pollsOf(broker);
     await Promise.all([
       polls.offsets.refresh(async () => ({
         logStart: await listOffsets(broker.send, led, LOG_START),
         highWatermark: await listOffsets(broker.send, led, HIGH_WATERMARK),
       })),
-      polls.groups.refresh(() => readGroups(broker)),
       polls.transactions.refresh(() => readOpenTransactions(broker)),
     ]);
     const reading = {
       isResponding: !polls.offsets.hasFailed,
       offsets: currentValueOf(polls.offsets),
+      isLate: polls.offsets.isReading,
       groups: currentValueOf(polls.groups),
       transactions: currentValueOf(polls.transactions),
     };

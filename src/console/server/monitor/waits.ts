@@ -14,8 +14,9 @@ export class Poll<T> {
   value: T | null = null;
   /** Whether the last read has failed, or is still in flight when the next one is due. */
   hasFailed = false;
+  /** Whether a read is in flight, so that `value` is that of an earlier one. */
+  isReading = false;
   readonly #clock: Clock;
-  #isReading = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -23,7 +24,7 @@ export class Poll<T> {
 
   /** Starts a read unless one is in flight. Waits a short time for it, unless the last one has failed. */
   async refresh(read: () => Promise<T>): Promise<void> {
-    if (this.#isReading) {
+    if (this.isReading) {
       this.hasFailed = true;
       return;
     }
@@ -32,10 +33,10 @@ export class Poll<T> {
   }
 
   async #read(read: () => Promise<T>): Promise<void> {
-    this.#isReading = true;
+    this.isReading = true;
     // The read may outlast its caller, so no error may escape.
     const value = await read().catch(() => null);
-    this.#isReading = false;
+    this.isReading = false;
     this.hasFailed = value === null;
     this.value = value ?? this.value;
   }

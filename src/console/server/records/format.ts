@@ -1,5 +1,6 @@
 // Filters records, and converts them to JSON.
 import { isUtf8 } from "node:buffer";
+import { headerTextOf, lineOf } from "../../api/record-text.ts";
 import type { Payload, RecordFilter, TopicRecord } from "../../api/records.ts";
 import type { DecodedRecord } from "./batches.ts";
 
@@ -9,6 +10,8 @@ const MAX_HEADER_NAME_LENGTH = 1024;
 
 /** A control character other than a tab or a line break. */
 const CONTROL_CHARACTER = /[^\P{Cc}\t\n\r]/u;
+/** A character other than printable ASCII, or a run of spaces. */
+const MAY_LOOK_DIFFERENT = /[^ -~]| {2}/;
 
 /** Returns the test of a filter. It searches whole keys and values, also beyond MAX_PAYLOAD_BYTES. */
 export function matcherOf(filter: RecordFilter = {}): (record: DecodedRecord) => boolean {
@@ -16,13 +19,20 @@ export function matcherOf(filter: RecordFilter = {}): (record: DecodedRecord) =>
     each?.toLowerCase(),
   );
   const inHeaders = ({ headers }: DecodedRecord, wanted: string) =>
-    headers.some((each) => contains(`${each.key}=${each.value?.toString() ?? ""}`, wanted));
+    headers.some(({ key: name, value }) =>
+      contains(`${name}=${value?.toString() ?? ""}`, wanted, () =>
+        headerTextOf({ name, value: payloadOf(value, Infinity) }),
+      ),
+    );
+  const inPayload = (bytes: Buffer | null, wanted: string) =>
+    bytes !== null &&
+    contains(bytes.toString(), wanted, () => payloadOf(bytes, Infinity)?.data ?? "");
   return (record) =>
-    (key === "" || contains(record.key, key)) &&
+    (key === "" || inPayload(record.key, key)) &&
     (header === "" || inHeaders(record, header)) &&
     (text === "" ||
-      contains(record.key, text) ||
-      contains(record.value, text) ||
+      inPayload(record.key, text) ||
+      inPayload(record.value, text) ||
       inHeaders(record, text));
 }
 
@@ -70,6 +80,10 @@ export function payloadOf(bytes: Buffer | null, maxBytes = MAX_PAYLOAD_BYTES): P
     : { encoding: "utf8", data: text, sizeBytes: bytes.length, isTruncated };
 }
 
-function contains(content: Buffer | string | null, wanted: string): boolean {
-  return content?.toString().toLowerCase().includes(wanted) === true;
+/** Searches the text itself, and then what the table shows for it, if that may differ. */
+function contains(text: string, wanted: string, shown: () => string): boolean {
+  return (
+    text.toLowerCase().includes(wanted) ||
+    (MAY_LOOK_DIFFERENT.test(text) && lineOf(shown()).toLowerCase().includes(wanted))
+  );
 }

@@ -1,7 +1,7 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { TimeSlice } from "../../../base/time-slice.ts";
-import type { TopicRecord } from "../../api/records.ts";
+import type { Marker, TopicRecord } from "../../api/records.ts";
 import type { DecodedRecord } from "./batches.ts";
 import type { Direction } from "./cursor.ts";
 import { toTopicRecord } from "./format.ts";
@@ -19,6 +19,7 @@ export interface MergeOptions {
 export interface MergeResult {
   /** Oldest first. */
   readonly records: readonly TopicRecord[];
+  readonly markers: readonly Marker[];
   readonly scannedCount: number;
   /** The number of partitions that have records, none of which fit into the budget. */
   readonly unreadCount: number;
@@ -55,6 +56,7 @@ export class Merge {
   async run(): Promise<MergeResult> {
     const { direction, limit, isWhole, matches } = this.#options;
     const records: TopicRecord[] = [];
+    const markers: Marker[] = [];
     let scannedCount = 0;
     let pageLength = 0;
     this.#endMs = this.#clock.nowMs() + MAX_START_MS;
@@ -67,6 +69,7 @@ export class Merge {
         records.push(toTopicRecord(scan.partition, scan.head, isWhole));
         pageLength += JSON.stringify(records.at(-1)).length;
       }
+      if (scan.marker !== undefined) markers.push(scan.marker);
       scan.take();
       scannedCount += 1;
       if (records.length >= limit || pageLength >= MAX_PAGE_LENGTH) break;
@@ -74,8 +77,8 @@ export class Merge {
       // The partition whose next record is unknown may have the next of all, so the page ends here.
       else if (!(await this.#load([scan])) && unreadCount === 0) break;
     }
-    if (direction === "older") records.reverse();
-    return { records, scannedCount, unreadCount };
+    const inOrder = <T>(list: T[]): T[] => (direction === "older" ? list.reverse() : list);
+    return { records: inOrder(records), markers: inOrder(markers), scannedCount, unreadCount };
   }
 
   /** Gives each scan a head, as far as the budget allows, and enqueues it. Returns whether the budget sufficed. */

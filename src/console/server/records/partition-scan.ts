@@ -4,6 +4,7 @@ import {
   splitBatches,
 } from "../../../protocol/records/fetched-batches.ts";
 import { isCorruptMessage } from "../../../protocol/errors/kafka-error.ts";
+import type { Marker } from "../../api/records.ts";
 import { decodeBatch, type DecodedRecord, MAX_BATCH_BYTES } from "./batches.ts";
 import type { Direction } from "./cursor.ts";
 
@@ -45,6 +46,14 @@ export interface Fetched {
 }
 
 export const MAX_FETCH_BYTES = 1024 * 1024;
+/** The share of a response that a backward window is meant to fill. One that does not fit is fetched in vain. */
+const WINDOW_FILL = 0.75;
+const MAX_GROWTH = 4;
+
+const MARKER_OUTCOMES: Readonly<Record<string, Marker["outcome"]>> = {
+  "commit-marker": "committed",
+  "abort-marker": "aborted",
+};
 
 /**
  * Reads one partition in either direction, without I/O: the caller carries out each `plan`.
@@ -98,6 +107,14 @@ export class PartitionScan {
     return this.#newest;
   }
 
+  /** The head, if it is a marker that the broker's list of aborted transactions does not cover. */
+  get marker(): Marker | undefined {
+    const { head, partition } = this;
+    if (head === undefined || head.offset < this.#options.bounds.lastStableOffset) return undefined;
+    const outcome = MARKER_OUTCOMES[head.transaction ?? ""];
+    return outcome && { partition, offset: head.offset, producerId: head.producerId, outcome };
+  }
+
   get hasAdvanced(): boolean {
     return this.offset !== this.#options.startOffset;
   }
@@ -145,9 +162,10 @@ export class PartitionScan {
     } else if (this.#isForward) {
       this.#accept(batches, fetchOffset, Math.min(reachedOffset, endOffset));
     } else if (reachedOffset >= endOffset) {
-      this.#accept(batches, fetchOffset, endOffset);
-      const usedBytes = this.#batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
-      if (usedBytes < this.#fetchBytes / 4) this.#windowCount *= 4;
+      // The whole first batch counts, so that no later window fetches and decodes it again.
+      const firstOffset = Math.min(fetchOffset, batches[0]?.baseOffset ?? Infinity);
+      this.#accept(batches, Math.max(firstOffset, this.#options.bounds.logStartOffset), endOffset);
+      this.#resizeWindow();
     } else {
       this.#windowCount = Math.ceil((reachedOffset - fetchOffset) / 2);
     }
@@ -175,6 +193,15 @@ export class PartitionScan {
       this.#options.warn(`the batch at offset ${batch.baseOffset} was skipped. ${error.message}`);
       return MAX_BATCH_BYTES;
     }
+  }
+
+  /** Widens the window towards as many batches like the last ones as one response can hold. */
+  #resizeWindow(): void {
+    const { length } = this.#batches;
+    const usedBytes = this.#batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    const fittingCount = Math.floor((WINDOW_FILL * this.#fetchBytes * length) / usedBytes);
+    const growth = length === 0 ? MAX_GROWTH : Math.min(fittingCount / length, MAX_GROWTH);
+    this.#windowCount = Math.max(1, Math.floor(growth * (this.#range.to - this.#range.from)));
   }
 
   #accept(batches: readonly Batch[], from: number, to: number): void {

@@ -71,7 +71,7 @@ export async function readRecords(
     return { partition, startOffset, bounds, scan: new PartitionScan(options), ...rest };
   });
   const scans = lanes.flatMap(({ scan }) => scan ?? []);
-  const { records, scannedCount, unreadCount } = await new Merge(clock, scans, {
+  const { unreadCount, ...merged } = await new Merge(clock, scans, {
     direction,
     limit,
     isWhole,
@@ -85,8 +85,8 @@ export async function readRecords(
       `This page has no records of ${unreadCount} partitions, which later pages include.`,
     );
   }
-  const cursors = cursorsOf(lanes, direction, source.topicId, pendingOffsetsOf(records));
-  return { records, scannedCount, warnings, losses, ...cursors };
+  const cursors = cursorsOf(lanes, direction, source.topicId, pendingOffsetsOf(merged.records));
+  return { ...merged, warnings, losses, ...cursors };
 }
 
 async function startOf(

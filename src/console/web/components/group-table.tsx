@@ -11,7 +11,7 @@ import { type Column, ListTable } from "./table.tsx";
 const COLUMNS: readonly Column<Rated<GroupSummary>>[] = [
   {
     title: "Group",
-    layout: "clipped",
+    layout: "prose",
     cell: ({ groupId }) => <a href={linkTo("groups", groupId)}>{printable(groupId) || '""'}</a>,
   },
   { title: "State", cell: (group) => <GroupState {...group} /> },

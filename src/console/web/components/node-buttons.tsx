@@ -87,7 +87,7 @@ export function NodeButtons({ subject, nodes, only }: NodeButtonsProps) {
 }
 
 /** The buttons that bring back the nodes that are down or paused, if there are any. */
-export function RecoveryButtons({ nodes }: Pick<NodeButtonsProps, "nodes">) {
+export function StartButtons({ nodes }: Pick<NodeButtonsProps, "nodes">) {
   return (
     <>
       {(["Start", "Resume"] as const).map((verb) => {

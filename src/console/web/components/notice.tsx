@@ -27,14 +27,19 @@ export function ErrorNotice({ message }: { message: string | null }) {
   );
 }
 
-/** The start of a problem with an input, such as "createTopic: partitions: ", or ". fault.times: " for a later one. */
-const PROPERTY = /(?:^\w+: |(?<=\. ))(?:\w+\.)*(\w+)[\d[\]]*: /g;
+/** The start of a problem with an input, such as "createTopic: partitions: ", or ". headers[0].name: " for a later one. */
+const PROPERTY = /(?:^\w+: |(?<=\. ))(\w+(?:\.\w+|\[[^\]]*\])*): /g;
 
 /** Replaces the properties that the server names with the labels of their fields. */
 function withLabels(message: string): string {
   const scope = document.querySelector("dialog[open]") ?? document;
-  return message.replaceAll(PROPERTY, (property, name: string) => {
-    const label = scope.querySelector<HTMLInputElement>(`[name="${name}"]`)?.labels?.[0];
+  return message.replaceAll(PROPERTY, (property, path: string) => {
+    const [label] = path
+      .replace(/\[.*/s, "")
+      .split(".")
+      .flatMap(
+        (name) => scope.querySelector<HTMLInputElement>(`[name="${name}"]`)?.labels?.[0] ?? [],
+      );
     return label === undefined ? property : `${label.textContent}: `;
   });
 }

@@ -94,10 +94,15 @@ export function GroupState(group: Rated<Pick<GroupSummary, "state">>) {
 export function Lag(group: Rated<GroupSummary>) {
   const isCurrent = useIsCurrent(group);
   if (isCurrent && group.isLagComplete) return <>{formatNumber(group.lag)}</>;
+  const doubt = <Badge tone="warning">{isCurrent ? "Incomplete" : "Last known"}</Badge>;
   return (
     <>
       {formatNumber(group.lag)}{" "}
-      <Badge tone="warning">{isCurrent ? "Incomplete" : "Last known"}</Badge>
+      {isCurrent && group.beyondEndCount > 0 ? (
+        <Badge tone="error">Will skip records</Badge>
+      ) : (
+        doubt
+      )}
     </>
   );
 }

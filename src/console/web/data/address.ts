@@ -32,8 +32,19 @@ export function useChoice<Choices extends readonly [string, ...(string | number)
   return [choice, (next) => setText(next === choices[0] ? "" : String(next))];
 }
 
-/** Changes parameters without a new entry in the history. A change of a filter returns each list to its first page. */
+/** Changes parameters without a new entry in the history. */
 export function setParameters(changes: Readonly<Record<string, string>>): void {
+  history.replaceState(null, "", linkWith(changes));
+  dispatchEvent(new Event("hashchange"));
+}
+
+/** Changes parameters so that Back returns to the present ones. */
+export function pushParameters(changes: Readonly<Record<string, string>>): void {
+  location.hash = linkWith(changes);
+}
+
+/** A change of a filter returns each list to its first page. */
+function linkWith(changes: Readonly<Record<string, string>>): string {
   const isPaging = Object.keys(changes).every((name) => PAGE_PARAMETER.test(name));
   const kept = [...parametersOf(location.hash)].filter(
     ([name]) => isPaging || !PAGE_PARAMETER.test(name),
@@ -41,8 +52,7 @@ export function setParameters(changes: Readonly<Record<string, string>>): void {
   const all = Object.entries({ ...Object.fromEntries(kept), ...changes });
   const query = String(new URLSearchParams(all.filter(([, value]) => value !== "")));
   const path = location.hash.replace(/\?.*/s, "") || "#/";
-  history.replaceState(null, "", query === "" ? path : `${path}?${query}`);
-  dispatchEvent(new Event("hashchange"));
+  return query === "" ? path : `${path}?${query}`;
 }
 
 export function parametersOf(link: string): URLSearchParams {

@@ -1,9 +1,11 @@
+import { countOf } from "../../../audit/report/text/grammar.ts";
 import { partitionName } from "../../../audit/report/text/values.ts";
 import { printable } from "../../../audit/report/text/printable.ts";
 import type { GroupDetails, GroupMember, PartitionLag, Rated } from "../../api/types.ts";
 import { Card } from "../components/card.tsx";
 import { Chart } from "../components/chart.tsx";
 import { Loaded } from "../components/loaded.tsx";
+import { Notice } from "../components/notice.tsx";
 import { Page } from "../components/page.tsx";
 import { PARTITION_COLUMN } from "../components/partition-table.tsx";
 import { GroupState, Lag } from "../components/status.tsx";
@@ -16,7 +18,7 @@ import { formatNumber, formatPartitions, UNKNOWN } from "../text/format.ts";
 import { linkTo } from "../text/links.ts";
 
 const CLIENT_COLUMNS: readonly Column<GroupMember>[] = [
-  { title: "Client id", layout: "clipped", cell: ({ clientId }) => printable(clientId) },
+  { title: "Client id", layout: "prose", cell: ({ clientId }) => printable(clientId) },
   { title: "Host", isSecondary: true, cell: ({ clientHost }) => clientHost },
   { title: "Assignment", layout: "prose", cell: ({ assignment }) => formatPartitions(assignment) },
 ];
@@ -36,7 +38,7 @@ const ID_COLUMNS: readonly Column<GroupMember>[] = [
   {
     title: "Instance id",
     isSecondary: true,
-    layout: "clipped",
+    layout: "prose",
     cell: ({ instanceId }) => printable(instanceId ?? UNKNOWN),
   },
   {
@@ -52,7 +54,7 @@ const PARTITION_COLUMNS: readonly Column<PartitionLag>[] = [
   {
     title: "Assigned to",
     isSecondary: true,
-    layout: "clipped",
+    layout: "prose",
     cell: ({ clientId, memberId }) => (
       <span title={memberId ?? undefined}>{printable(clientId ?? UNKNOWN)}</span>
     ),
@@ -107,6 +109,7 @@ function Group(group: Rated<GroupDetails>) {
           </>
         )}
       </Tiles>
+      {isCurrent && group.beyondEndCount > 0 && <BeyondEnd count={group.beyondEndCount} />}
       <Card title="Lag over time">
         <Chart label="Lag" series={lagHistory} />
       </Card>
@@ -140,5 +143,15 @@ function Group(group: Rated<GroupDetails>) {
         />
       </Card>
     </>
+  );
+}
+
+function BeyondEnd({ count }: { count: number }) {
+  const title = `The committed offset is beyond the log's end in ${countOf(count, "partition")}`;
+  return (
+    <Notice tone="error" title={title}>
+      New records get offsets that the group has committed. It skips them if the log reaches its
+      offset before a consumer notices. Reset the group's offsets.
+    </Notice>
   );
 }

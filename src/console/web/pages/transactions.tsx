@@ -32,7 +32,7 @@ function columnsAt(nowMs: number): Column<Rated<OpenTransaction>>[] {
   return [
     {
       title: "Transactional id",
-      layout: "clipped",
+      layout: "prose",
       cell: ({ transactionalId }) => printable(transactionalId),
     },
     {

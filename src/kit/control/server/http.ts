@@ -88,9 +88,20 @@ export async function startProtectedServer(
       if (!hasTokenInPath && routeOptions.config.isPublic !== true)
         checkToken(name, headers, token);
     },
-    sendError,
+    sendError(error, request, reply) {
+      // The console's first page needs no token, and asks for one. A browser keeps the address's fragment.
+      if (hasOnlyWrongToken(error, request)) void reply.redirect("/");
+      else sendError(error, request, reply);
+    },
   });
   return { ...server, url: `${server.url}/${encodeURIComponent(token)}` };
+}
+
+/** Whether a browser has opened a server's base URL with an old or mistyped token. */
+function hasOnlyWrongToken(error: unknown, { method, url, headers }: FastifyRequest): boolean {
+  const isPage = method === "GET" && headers.accept?.startsWith("text/html") === true;
+  const isForbidden = error instanceof ClusterError && error.code === "FORBIDDEN";
+  return isPage && isForbidden && /^\/[^/?]+\/?$/.test(url);
 }
 
 /**

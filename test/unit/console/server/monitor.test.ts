@@ -23,6 +23,7 @@ interface State {
   /** Null if broker 1 does not respond. */
   readonly highWatermark?: number | null;
   readonly committedOffset?: number;
+  readonly isLate?: boolean;
   /** The brokers that list the open transaction `x`. */
   readonly coordinators?: readonly number[];
 }
@@ -41,9 +42,10 @@ function readingOf(state: State = {}): Reading {
   const group = { groupId: "g", members: [], committedOffsets: tableOf(committedOffset ?? 0) };
   const brokerOf = (nodeId: number): BrokerReading =>
     highWatermark === null
-      ? { isResponding: false, offsets: null, groups: null, transactions: null }
+      ? { isResponding: false, isLate: false, offsets: null, groups: null, transactions: null }
       : {
           isResponding: true,
+          isLate: state.isLate ?? false,
           offsets: { logStart: tableOf(0), highWatermark: tableOf(highWatermark) },
           groups: nodeId === 1 && committedOffset !== undefined ? [group as unknown as Group] : [],
           transactions: coordinators
@@ -158,8 +160,13 @@ describe("a sample", () => {
     expect(sampleOf(open, silent, { isr: [2, 3] }).transactions).toEqual([]);
   });
 
-  test("has no negative lag if a commit is newer than the high watermark", () => {
-    expect(sampleOf({ highWatermark: 1, committedOffset: 3 }).groups.get("g")?.summary.lag).toBe(0);
+  test.each([
+    [{ highWatermark: 1, committedOffset: 3 }, 1],
+    [{ highWatermark: 0, committedOffset: 3 }, 1],
+    [{ highWatermark: 1, committedOffset: 3, isLate: true }, 0],
+  ])("of %j has no lag, and %i commits beyond the log's end", (state, beyondEndCount) => {
+    const { summary } = sampleOf(state).groups.get("g")!;
+    expect(summary).toMatchObject({ lag: null, isLagComplete: false, beyondEndCount });
   });
 
   test("lists a fenced broker with its last address", () => {

@@ -11,12 +11,10 @@ import type { HttpServer } from "../../../../src/kit/control/server/http.ts";
 import {
   type ConsoleOperationName,
   consolePathOf,
+  MAX_CONSOLE_BODY_BYTES,
 } from "../../../../src/console/api/operations.ts";
 import { INPUTS } from "../../../../src/console/server/schemas.ts";
-import {
-  MAX_CONSOLE_BODY_BYTES,
-  startConsoleServer,
-} from "../../../../src/console/server/server.ts";
+import { startConsoleServer } from "../../../../src/console/server/server.ts";
 import { ConsoleClient } from "../../../support/console-client.ts";
 
 const TOKEN = "s3cret";

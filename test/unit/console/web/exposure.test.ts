@@ -62,6 +62,18 @@ test.each([
   expect(exposureOf(replicas)?.headline).toMatch(headline);
 });
 
+test("the fsynced offset of a deposed leader with other records counts for nothing", () => {
+  const replicas: ReplicaLog[] = [
+    { nodeId: 1, role: "out-of-sync", state: "running", offsets: offsets(3, 0, 3) },
+    { nodeId: 2, role: "leader", state: "running", offsets: offsets(0, 1) },
+    { nodeId: 3, role: "in-sync", state: "running", offsets: offsets(0, 1) },
+  ];
+  expect(exposureOf(replicas)).toMatchObject({
+    tone: "error",
+    headline: "A power loss of all nodes can take 1 committed record",
+  });
+});
+
 test("says nothing about a power loss if the fsynced offsets are unknown", () => {
   expect(exposureOf(logs(offsets(null, 9), null))).toBeNull();
 });

@@ -4,22 +4,14 @@ import type { ActiveFaults } from "../../../api/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Loaded } from "../../components/loaded.tsx";
+import { HealButton } from "../../components/recovery.tsx";
 import { control } from "../../data/client.ts";
 import type { Polled } from "../../data/use-poll.ts";
 
 export function ActiveFaultsCard({ active }: { active: Polled<ActiveFaults> }) {
   const hasLinkFaults = (active.data?.links.length ?? 0) > 0;
   return (
-    <Card
-      title="Active faults"
-      aside={
-        <ActionButton
-          label="Heal the network"
-          isEnabled={hasLinkFaults}
-          run={() => control("heal", {})}
-        />
-      }
-    >
+    <Card title="Active faults" aside={<HealButton isEnabled={hasLinkFaults} />}>
       <Loaded from={active}>{(data) => <FaultList {...data} />}</Loaded>
     </Card>
   );

@@ -70,11 +70,11 @@ export const ADVERTISE: FaultForm = {
   Fields: () => (
     <>
       <NodeSelect label="Node" name="node" />
-      <Input label="Address" name="address" placeholder="host:port" isRequired />
+      <Input label="Address" name="addresses" placeholder="host:port" isRequired />
     </>
   ),
   submit: (form) =>
-    control("advertise", { addresses: { [numberOf(form, "node")]: textOf(form, "address") } }),
+    control("advertise", { addresses: { [numberOf(form, "node")]: textOf(form, "addresses") } }),
 };
 
 export const MOVE_LEADER: FaultForm = {

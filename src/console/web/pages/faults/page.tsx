@@ -1,6 +1,5 @@
-import { ActionButton } from "../../components/action-button.tsx";
 import { Page } from "../../components/page.tsx";
-import { call, control } from "../../data/client.ts";
+import { RestoreButton } from "../../components/recovery.tsx";
 import { useQuery } from "../../data/use-poll.ts";
 import { ActiveFaultsCard } from "./active.tsx";
 import { AuditCard } from "./audit.tsx";
@@ -15,12 +14,7 @@ export function FaultsPage() {
   const actions = (
     <>
       <RequestLogButton />
-      <ActionButton
-        label="Restore the cluster"
-        class="primary"
-        title="Cancel the scenarios, end all active faults, and wait until the cluster is healthy"
-        run={restore}
-      />
+      <RestoreButton class="primary" />
     </>
   );
   return (
@@ -37,14 +31,4 @@ export function FaultsPage() {
       <AuditCard />
     </Page>
   );
-}
-
-async function restore(): Promise<void> {
-  await control("cancelScenarios", {});
-  await control("heal", {});
-  for (const { id } of (await call("activeFaults", {})).faults)
-    await control("removeFault", { id });
-  // A disk fault may have crashed a node in the meantime.
-  for (const { undo } of (await call("activeFaults", {})).states) await control(undo[0], undo[1]);
-  await control("waitUntilHealthy", { timeoutMs: 120_000 });
 }

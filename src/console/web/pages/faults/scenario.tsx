@@ -4,7 +4,7 @@ import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input, Select } from "../../components/field.tsx";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";
-import { control } from "../../data/client.ts";
+import { call, control } from "../../data/client.ts";
 import { useAction } from "../../data/use-action.ts";
 import { choiceOf, optionalTextOf } from "../../text/form.ts";
 
@@ -14,11 +14,6 @@ const NAMES = SCENARIO_NAMES.filter((name) => !isCrashScenario(name));
 /** Runs a sequence of faults that is aimed at the clients' traffic. */
 export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenario[] }) {
   const action = useAction();
-  const run = (form: FormData): Promise<unknown> => {
-    const name = choiceOf(form, "name", NAMES) ?? "lost-ack";
-    const aim = { topic: optionalTextOf(form, "topic"), group: optionalTextOf(form, "group") };
-    return control("startScenario", { name, ...aim });
-  };
   return (
     <Card title="Scenario">
       <form
@@ -26,14 +21,20 @@ export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenari
         onSubmit={(event) => {
           event.preventDefault();
           const form = new FormData(event.currentTarget);
-          action.run(() => run(form));
+          action.run(() => start(form));
         }}
       >
         <Select label="Name" name="name" choices={NAMES} />
         <Input label="Topic" name="topic" placeholder="Any" />
         <Input label="Group" name="group" placeholder="Any" />
         <div class="row">
-          <button aria-disabled={action.isRunning}>Run</button>
+          <button
+            aria-disabled={action.isRunning}
+            // A scenario has started before the second click of a double click.
+            onClick={(event) => event.detail > 1 && event.preventDefault()}
+          >
+            Run
+          </button>
           <ActionButton
             label="Cancel"
             subject="scenarios"
@@ -42,6 +43,10 @@ export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenari
           />
         </div>
       </form>
+      <p class="muted small">
+        A scenario on nodes, disks or the network ends by healing the network and starting all
+        nodes. That ends your own faults on them too.
+      </p>
       <ErrorNotice message={action.error} />
       {scenarios.map((scenario, index) => (
         <div key={index} class="stack">
@@ -53,19 +58,33 @@ export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenari
   );
 }
 
-function Outcome({ result, error }: StartedScenario) {
+async function start(form: FormData): Promise<void> {
+  const name = choiceOf(form, "name", NAMES) ?? "lost-ack";
+  const topic = optionalTextOf(form, "topic")?.trim();
+  const group = optionalTextOf(form, "group");
+  // The control API would wait for them, because a test may start its application later.
+  if (topic !== undefined) await call("partitions", { topic, limit: 0 });
+  if (group !== undefined) await call("groupPartitions", { group, limit: 0 });
+  await control("startScenario", { name, topic, group });
+}
+
+function Outcome({ steps, result, error }: StartedScenario) {
   if (error !== undefined) return <ErrorNotice message={error} />;
-  if (result === undefined)
-    return (
+  if (steps.length === 0) {
+    return result === undefined ? (
       <p class="muted">In progress. Its faults start with the next request that it can aim at.</p>
+    ) : (
+      <Notice tone="warning">The scenario was cancelled, so nothing was injected.</Notice>
     );
-  if (result.steps.length === 0)
-    return <Notice tone="warning">The scenario was cancelled, so nothing was injected.</Notice>;
+  }
   return (
-    <ol>
-      {result.steps.map((step, index) => (
-        <li key={index}>{step}</li>
-      ))}
-    </ol>
+    <>
+      {result === undefined && <p class="muted">In progress. So far:</p>}
+      <ol>
+        {steps.map((step, index) => (
+          <li key={index}>{step}</li>
+        ))}
+      </ol>
+    </>
   );
 }

@@ -61,16 +61,18 @@ export function axisOf(logs: readonly ReplicaOffsets[], showsWholeLog: boolean):
 
 /** Null if no replica can report its fsynced offset. */
 export function exposureOf(logs: readonly ReplicaLog[]): Exposure | null {
-  const known = logs.flatMap(({ offsets }) => {
+  const known = logs.flatMap(({ role, offsets }) => {
     const fsynced = offsets?.fsyncedOffset ?? null;
     return offsets === null || fsynced === null
       ? []
-      : [{ fsynced, committed: offsets.highWatermark }];
+      : [{ role, fsynced, committed: offsets.highWatermark }];
   });
   if (known.length === 0 && logs.some(({ state, offsets }) => state === null || offsets !== null))
     return null;
-  const committed = Math.max(...known.map((log) => log.committed));
-  const fsynced = Math.max(...known.map((log) => log.fsynced));
+  // A replica outside the ISR may have other records at the same offsets, and is not elected.
+  const inSync = known.filter(({ role }) => role !== "out-of-sync");
+  const committed = Math.max(...inSync.map((log) => log.committed));
+  const fsynced = Math.max(...inSync.map((log) => log.fsynced));
   const isComplete = known.length === logs.length;
 
   if (fsynced < committed) {
@@ -80,7 +82,7 @@ export function exposureOf(logs: readonly ReplicaLog[]): Exposure | null {
       tone: "error",
       // The operating system may have written some of them back, although no fsync has confirmed it.
       headline: `A power loss of all nodes can take ${records}`,
-      details: `No ${isComplete ? "" : "responding "}replica has fsynced ${committed - fsynced === 1 ? "offset" : "offsets"} ${offsets}. Set flush.messages=1 to fsync before each acknowledgement.`,
+      details: `No ${isComplete ? "" : "responding "}replica in the ISR has fsynced ${committed - fsynced === 1 ? "offset" : "offsets"} ${offsets}. Set flush.messages=1 to fsync before each acknowledgement.`,
     };
   }
   // The replicas that respond may never have received the latest committed records.

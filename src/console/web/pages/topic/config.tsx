@@ -73,11 +73,11 @@ function ConfigButtons({ topic, config }: { topic: string; config: TopicConfig }
           <FormDialog
             title={name}
             submitLabel="Save"
-            onSubmit={(form) => set(textOf(form, "value"))}
+            onSubmit={(form) => set(textOf(form, "config"))}
             onClose={close}
           >
             {documentation !== null && <p class="muted">{withoutTags(documentation)}</p>}
-            <Input label="Value" name="value" initial={value ?? ""} />
+            <Input label="Value" name="config" initial={value ?? ""} />
           </FormDialog>
         )}
       </DialogButton>

@@ -2,6 +2,8 @@ import { useState } from "preact/hooks";
 import { ClusterError, messageOf } from "../../../../client/errors.ts";
 import { partitionName } from "../../../../audit/report/text/values.ts";
 import { isInternalTopic } from "../../../../protocol/topic-names.ts";
+import { MAX_CONSOLE_BODY_BYTES } from "../../../api/operations.ts";
+import type { NewRecord, ProducedRecord } from "../../../api/records.ts";
 import { DialogButton, FormDialog } from "../../components/dialog.tsx";
 import { Input, Select, TextArea } from "../../components/field.tsx";
 import { call } from "../../data/client.ts";
@@ -74,9 +76,9 @@ export function ProduceButton({ topic, partition }: { topic: string; partition?:
   );
 }
 
-function send(topic: string, form: FormData) {
+async function send(topic: string, form: FormData): Promise<ProducedRecord> {
   const format = textOf(form, "format");
-  return call("produce", {
+  const record: NewRecord = {
     topic,
     partition: optionalNumberOf(form, "partition"),
     key: optionalTextOf(form, "key"),
@@ -85,7 +87,15 @@ function send(topic: string, form: FormData) {
     keyEncoding: choiceOf(form, "keyFormat", ENCODINGS),
     encoding: format === "hex" ? "hex" : "utf8",
     acks: choiceOf(form, "acks", ACKS),
-  }).catch((cause: unknown) => {
+  };
+  if (new Blob([JSON.stringify(record)]).size > MAX_CONSOLE_BODY_BYTES) {
+    const { configs } = await call("topic", { topic });
+    const limit = configs.find(({ name }) => name === "max.message.bytes")?.value;
+    throw new Error(
+      `Value: the record is too large. The topic's max.message.bytes is ${limit}, and the console sends at most ${MAX_CONSOLE_BODY_BYTES} bytes as JSON.`,
+    );
+  }
+  return call("produce", record).catch((cause: unknown) => {
     // The server's own errors say what has become of the record.
     if (cause instanceof ClusterError) throw cause;
     throw new Error(`The record may have been stored. ${messageOf(cause)}`, { cause });

@@ -1,11 +1,11 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { RecordQuery } from "../../../api/records.ts";
 import { Input, Select } from "../../components/field.tsx";
-import { setParameters } from "../../data/address.ts";
+import { pushParameters } from "../../data/address.ts";
 import { refresh } from "../../data/repeat.ts";
 import type { Reading } from "../../data/use-records.ts";
 import { choiceOf, numberOf, optionalNumberOf, textOf } from "../../text/form.ts";
-import { capitalize } from "../../text/format.ts";
+import { capitalize, formatTimestamp } from "../../text/format.ts";
 
 const STARTS = ["newest", "oldest", "offset", "time"] as const;
 const FIELDS = ["text", "key", "header", "partition", "isolation", "start", "offset", "time"];
@@ -23,13 +23,14 @@ export function RecordQueryForm({ parameters }: { parameters: FormData }) {
   useLayoutEffect(() => {
     setStart(choiceOf(parameters, "start", STARTS) ?? "newest");
     for (const field of ref.current?.querySelectorAll<HTMLInputElement>("[name]") ?? []) {
-      field.value = textOf(parameters, field.name) || (field.querySelector("option")?.value ?? "");
+      field.value = fieldOf(parameters, field.name) || (field.querySelector("option")?.value ?? "");
     }
   }, [parameters]);
   const submit = (shouldTail: boolean): void => {
     const form = new FormData(ref.current ?? undefined);
     const fields = Object.fromEntries(FIELDS.map((name) => [name, textOf(form, name)]));
-    setParameters({ ...fields, cursor: "", tail: shouldTail ? "on" : "" });
+    const time = fields["time"] ? new Date(fields["time"]).toISOString() : "";
+    pushParameters({ ...fields, time, cursor: "", tail: shouldTail ? "on" : "" });
     refresh();
   };
   return (
@@ -57,7 +58,7 @@ export function RecordQueryForm({ parameters }: { parameters: FormData }) {
         <Input
           {...START_FIELDS[start]}
           key={start}
-          initial={textOf(parameters, start)}
+          initial={fieldOf(parameters, start)}
           isRequired
         />
       )}
@@ -69,6 +70,13 @@ export function RecordQueryForm({ parameters }: { parameters: FormData }) {
       </div>
     </form>
   );
+}
+
+/** A time is in UTC in the address, so that a link means the same everywhere, and local in its field. */
+function fieldOf(parameters: FormData, name: string): string {
+  const text = textOf(parameters, name);
+  if (name !== "time") return text;
+  return Number.isNaN(Date.parse(text)) ? "" : formatTimestamp(Date.parse(text));
 }
 
 /** The reading that the parameters of an address describe. */
@@ -96,6 +104,6 @@ export function readingOf(topic: string, form: FormData): Reading {
 function startOf(form: FormData): RecordQuery["from"] {
   const start = choiceOf(form, "start", STARTS) ?? "newest";
   if (start === "offset") return { offset: numberOf(form, "offset") };
-  if (start === "time") return { timestampMs: Date.parse(textOf(form, "time")) };
+  if (start === "time") return { timestampMs: Math.max(0, Date.parse(textOf(form, "time"))) };
   return start;
 }

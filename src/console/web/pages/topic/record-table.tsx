@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { countOf } from "../../../../audit/report/text/grammar.ts";
 import { partitionName } from "../../../../audit/report/text/values.ts";
 import { printable } from "../../../../audit/report/text/printable.ts";
+import { headerTextOf, lineOf } from "../../../api/record-text.ts";
 import type { Payload, TopicRecord } from "../../../api/records.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Badge, type Tone } from "../../components/badge.tsx";
@@ -11,7 +12,7 @@ import { Dialog } from "../../components/dialog.tsx";
 import { Facts } from "../../components/facts.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { call } from "../../data/client.ts";
-import { MAX_TAIL_RECORDS } from "../../data/use-records.ts";
+import { MAX_TAIL_RECORDS } from "../../data/record-pages.ts";
 import { formatNumber, formatTimestamp } from "../../text/format.ts";
 
 /** More characters than a cell can show. Laying out whole values would slow a tail down. */
@@ -38,6 +39,8 @@ interface RecordTableProps {
 export function RecordTable({ topic, records, markedOffset, empty }: RecordTableProps) {
   // The table holds the open record, so that its dialog stays when a tail drops the row.
   const [open, setOpen] = useState<TopicRecord | null>(null);
+  const current = open && records.find((record) => isSame(record, open));
+  if (current && current.transaction !== open.transaction) setOpen(current);
   const columns: Column<TopicRecord>[] = [
     { title: "Partition", layout: "number", cell: ({ partition }) => partition },
     {
@@ -64,7 +67,7 @@ export function RecordTable({ topic, records, markedOffset, empty }: RecordTable
       title: "Headers",
       isSecondary: true,
       layout: "clipped",
-      cell: (record) => <code>{previewOf(headersOf(record).join(", "))}</code>,
+      cell: (record) => <code>{previewOf(record.headers.map(headerTextOf).join(", "))}</code>,
     },
   ];
   return (
@@ -80,6 +83,11 @@ export function RecordTable({ topic, records, markedOffset, empty }: RecordTable
       {open !== null && <RecordDialog topic={topic} record={open} onClose={() => setOpen(null)} />}
     </>
   );
+}
+
+/** After a truncation, another record may have the same offset. */
+function isSame(a: TopicRecord, b: TopicRecord): boolean {
+  return a.partition === b.partition && a.offset === b.offset && a.timestampMs === b.timestampMs;
 }
 
 function Value({ value, transaction }: TopicRecord) {
@@ -98,7 +106,7 @@ function Preview({ payload }: { payload: Payload | null }) {
   return (
     <>
       {payload.encoding === "hex" && <i class="muted">hex </i>}
-      <code>{printable(previewOf(payload.data).replace(/[\t\r\n]+/g, " "))}</code>
+      <code>{lineOf(previewOf(payload.data))}</code>
     </>
   );
 }
@@ -116,19 +124,18 @@ function RecordDialog({
   record: TopicRecord;
   onClose: () => void;
 }) {
-  const [record, setRecord] = useState(listed);
+  const [whole, setWhole] = useState<TopicRecord | null>(null);
+  const record = { ...(whole ?? listed), transaction: listed.transaction };
   const { partition, offset, timestampMs, compression, producerId, transaction, key, value } =
     record;
-  const headers = headersOf(record);
+  const headers = record.headers.map(headerTextOf);
   const readWhole = async (): Promise<void> => {
     const query = { topic, partition, from: { offset }, limit: 1, isWhole: true };
     const page = await call("records", query);
-    const whole = page.records.find(
-      (each) => each.offset === offset && each.timestampMs === timestampMs,
-    );
-    if (whole === undefined)
+    const found = page.records.find((each) => isSame(each, listed));
+    if (found === undefined)
       throw new Error(page.warnings[0] ?? "The log no longer has this record.");
-    setRecord(whole);
+    setWhole(found);
   };
   return (
     <Dialog
@@ -170,11 +177,4 @@ function Content({ payload }: { payload: Payload | null }) {
       </span>
     </>
   );
-}
-
-function headersOf({ headers }: TopicRecord): string[] {
-  return headers.map(({ name, value }) => {
-    if (value === null) return printable(name);
-    return printable(`${name}=${value.encoding === "hex" ? "0x" : ""}${value.data}`);
-  });
 }

@@ -3,8 +3,9 @@ import { countOf } from "../../../../audit/report/text/grammar.ts";
 import type { RecordPage } from "../../../api/records.ts";
 import { ReadError } from "../../components/loaded.tsx";
 import { Notice } from "../../components/notice.tsx";
-import { parametersOf, setParameters, useLink } from "../../data/address.ts";
-import { type Records, useRecords } from "../../data/use-records.ts";
+import { parametersOf, pushParameters, useLink } from "../../data/address.ts";
+import { restOf } from "../../data/record-pages.ts";
+import { type Reading, type Records, useRecords } from "../../data/use-records.ts";
 import { optionalNumberOf } from "../../text/form.ts";
 import { readingOf, RecordQueryForm } from "./record-query.tsx";
 import { RecordTable } from "./record-table.tsx";
@@ -25,7 +26,7 @@ export function RecordsTab({ topic }: { topic: string }) {
   const turnButton = (label: string, cursor: string | null) => {
     const isEnabled = cursor !== null && !isScanning && !isTailing;
     return (
-      <button aria-disabled={!isEnabled} onClick={() => isEnabled && setParameters({ cursor })}>
+      <button aria-disabled={!isEnabled} onClick={() => isEnabled && pushParameters({ cursor })}>
         {label}
       </button>
     );
@@ -39,6 +40,7 @@ export function RecordsTab({ topic }: { topic: string }) {
           {warning}
         </Notice>
       ))}
+      <Unsearched records={records} reading={reading} />
       <div class="row">
         <span class="muted small grow">{summaryOf(records, isTailing, offset)}</span>
         {turnButton("Newer", page?.hasNewer === true ? page.newer : null)}
@@ -54,6 +56,21 @@ export function RecordsTab({ topic }: { topic: string }) {
         />
       )}
     </div>
+  );
+}
+
+/** Says that a search has stopped before the end of the topic. */
+function Unsearched({ records, reading }: { records: Records; reading: Reading }) {
+  const { page, isScanning } = records;
+  const { query, mode } = reading;
+  const isSearch = mode !== "tail" && Object.values(query.filter ?? {}).some(Boolean);
+  const cursor = isSearch && page !== null && !isScanning ? restOf(page, mode) : null;
+  if (cursor === null) return null;
+  return (
+    <Notice tone="warning">
+      The search has stopped here, and {mode} records may match too.{" "}
+      <button onClick={() => pushParameters({ cursor })}>Search on</button>
+    </Notice>
   );
 }
 
