@@ -59,8 +59,11 @@ export function withRulesIn(
 ): ApplicationControl | null {
   if (application === null) return null;
   const { dependencies, schemaRegistry: registry } = application;
-  const addTo = (control: Pick<DependencyControl, "add">) => (rule: CallRule) =>
-    stack.adopt(control.add(rule), (active) => active.end());
+  const addTo = (control: Pick<DependencyControl, "add">) => (rule: CallRule) => {
+    // A part of the step that ran side by side with a failed one may still go on.
+    if (stack.disposed) throw new ClusterError("CLOSED", CANCELLED);
+    return stack.adopt(control.add(rule), (active) => active.end());
+  };
   return {
     ...application,
     dependencies: dependencies && { list: () => dependencies.list(), add: addTo(dependencies) },

@@ -35,6 +35,7 @@ export class User {
   ): Promise<void> {
     for (const [label, value] of Object.entries(fields)) {
       const field = within.getByLabel(label, { exact: true });
+      await field.waitFor();
       if ((await field.and(this.page.locator("select")).count()) > 0)
         await field.selectOption(value);
       else await field.fill(value);

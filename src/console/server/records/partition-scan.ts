@@ -165,9 +165,12 @@ export class PartitionScan {
       // The whole first batch counts, so that no later window fetches and decodes it again.
       const firstOffset = Math.min(fetchOffset, batches[0]?.baseOffset ?? Infinity);
       this.#accept(batches, Math.max(firstOffset, this.#options.bounds.logStartOffset), endOffset);
-      this.#resizeWindow();
+      const growth = Math.min((WINDOW_FILL * this.#fetchBytes) / records.length, MAX_GROWTH);
+      // In a compacted range, the response has only later batches, which say nothing about the earlier ones.
+      if (this.#batches.length === 0) this.#windowCount *= MAX_GROWTH;
+      else this.#windowCount = Math.ceil(growth * (reachedOffset - firstOffset));
     } else {
-      this.#windowCount = Math.ceil((reachedOffset - fetchOffset) / 2);
+      this.#windowCount = Math.min(reachedOffset - fetchOffset, endOffset - reachedOffset);
     }
   }
 
@@ -193,15 +196,6 @@ export class PartitionScan {
       this.#options.warn(`the batch at offset ${batch.baseOffset} was skipped. ${error.message}`);
       return MAX_BATCH_BYTES;
     }
-  }
-
-  /** Widens the window towards as many batches like the last ones as one response can hold. */
-  #resizeWindow(): void {
-    const { length } = this.#batches;
-    const usedBytes = this.#batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
-    const fittingCount = Math.floor((WINDOW_FILL * this.#fetchBytes * length) / usedBytes);
-    const growth = length === 0 ? MAX_GROWTH : Math.min(fittingCount / length, MAX_GROWTH);
-    this.#windowCount = Math.max(1, Math.floor(growth * (this.#range.to - this.#range.from)));
   }
 
   #accept(batches: readonly Batch[], from: number, to: number): void {

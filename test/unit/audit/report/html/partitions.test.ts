@@ -24,10 +24,16 @@ test("the timeline has the partition of the first trace, among more partitions w
   // The finding with the most records is the first example.
   const findings = indexes.map((partition): Finding =>
     partition === 7
-      ? { ...LOST, partition, count: 1000, causeCode: "deposed-leader" }
+      ? {
+          ...LOST,
+          partition,
+          message: "The largest loss.",
+          count: 1000,
+          causeCode: "deposed-leader",
+        }
       : { ...LOST, partition },
   );
   const html = renderHtml(auditReport({ findings, timeline: { ...timeline, partitionChanges } }));
-  expect(/<div class="finding">.*?<dt>Cause<\/dt>.*?<\/dl>/s.exec(html)?.[0]).toContain("orders-7");
+  expect(/<div class="finding"><p>(.*?)<\/p>/.exec(html)?.[1]).toBe("The largest loss.");
   expect(html).toContain("<span>orders-7</span>");
 });
