@@ -1,10 +1,11 @@
 // How a step learns that its user has cancelled it: its next call of the session rejects.
-import { ClusterError } from "../client/errors.ts";
+import { ClusterError, messageOf } from "../client/errors.ts";
 import type { ApplicationControl } from "./model/application.ts";
 import type { CallRule, DependencyControl } from "./model/dependency.ts";
 import type { TargetSession } from "./model/fault-target.ts";
 
 export const CANCELLED = "The scenario was cancelled.";
+export const CANCELLED_UNUSED = "The scenario was cancelled before its first request or fault.";
 
 /** The calls with which a step ends its faults, and learns that it should. They never reject. */
 const ENDINGS: ReadonlySet<keyof TargetSession> = new Set([
@@ -17,30 +18,28 @@ const ENDINGS: ReadonlySet<keyof TargetSession> = new Set([
   "endDependencyFault",
   "close",
 ]);
-/** The calls whose fault takes effect once they have begun. They resolve, so that the step reports that fault. */
-const IRREVOCABLE: ReadonlySet<keyof TargetSession> = new Set([
-  "inject",
-  "moveLeaders",
-  "failRequest",
-  "beginApplicationFault",
-]);
 
 /**
- * Returns a view of a session whose calls reject once `signal` has aborted. So does a wait that is in progress then,
- * because the step would take its early end for a result.
+ * Returns a view of a session whose calls reject once `signal` has aborted. So does a call that is in progress then, when
+ * it returns, because the step would take the early end of a wait for a result.
  */
-export function abortable(session: TargetSession, signal: AbortSignal): TargetSession {
+export function abortable(
+  session: TargetSession & { readonly hasBegun: boolean },
+  signal: AbortSignal,
+): TargetSession {
   const check = (): void => {
     // No step treats this code as an outcome from which it can go on.
-    if (signal.aborted) throw new ClusterError("CLOSED", CANCELLED);
+    if (signal.aborted)
+      throw new ClusterError("CLOSED", session.hasBegun ? CANCELLED : CANCELLED_UNUSED);
   };
   return new Proxy(session, {
     get(_, name: keyof TargetSession) {
       if (typeof session[name] !== "function") return session[name];
+      if (ENDINGS.has(name)) return session[name].bind(session);
       return async (...args: unknown[]): Promise<unknown> => {
-        if (!ENDINGS.has(name)) check();
+        check();
         const result: unknown = await Reflect.apply(session[name], session, args);
-        if (!ENDINGS.has(name) && !IRREVOCABLE.has(name)) check();
+        check();
         return result;
       };
     },
@@ -49,7 +48,7 @@ export function abortable(session: TargetSession, signal: AbortSignal): TargetSe
 
 /** Whether an error is that of an `abortable` session, which may be in another process. */
 export function isCancellation(error: unknown): boolean {
-  return error instanceof ClusterError && error.message === CANCELLED;
+  return [CANCELLED, CANCELLED_UNUSED].includes(messageOf(error));
 }
 
 /** Returns a view of an application whose faults on calls end with `stack`, also those of a step that was cut short. */

@@ -1,8 +1,8 @@
 import { assert, must } from "../base/assert.ts";
 import { ignore } from "../base/ignore.ts";
-import { ClusterError } from "../client/errors.ts";
+import { ClusterError, messageOf } from "../client/errors.ts";
 import { sleep } from "../client/wait.ts";
-import { isCancellation, withRulesIn } from "./cancellation.ts";
+import { CANCELLED_UNUSED, withRulesIn } from "./cancellation.ts";
 import type { ApplicationControl } from "./model/application.ts";
 import { playCombination } from "./play-combination.ts";
 import { playDependencyStep } from "./dependency-steps.ts";
@@ -142,14 +142,11 @@ export class PlanPlayer {
     const session = await target.open({ scenario: group.scenario, apis: group.apis });
     onOpen();
     if (!this.isStopped) this.played.push(...group.steps, ...(group.overlapping ?? []));
-    if (group.overlapping !== undefined) {
-      await this.#playBoth(group, group.overlapping, { session, application });
-      return;
-    }
-    try {
-      await this.#report(group.name, [], (log) => group.play({ session, application, log }));
-    } finally {
-      await session.close();
+    const context = { session, application };
+    if (group.overlapping !== undefined) await this.#playBoth(group, group.overlapping, context);
+    else {
+      const play = (log: StepContext["log"]) => group.play({ ...context, log });
+      await this.#report(group.name, [], play).finally(() => session.close());
     }
   }
 
@@ -199,7 +196,7 @@ export class PlanPlayer {
         (isSkipped === true ? skipReasons : steps).push(sentence);
       });
     } catch (error) {
-      if (isCancellation(error)) metTraffic = steps.length > 0;
+      if (messageOf(error) === CANCELLED_UNUSED) metTraffic = steps.length > 0;
       this.#abort();
       throw error;
     } finally {

@@ -224,7 +224,7 @@ export interface ScenarioAim {
 export interface ScenarioResult {
   /** The scenario's name or, for the faults of a plan, their kinds. */
   readonly name: string;
-  /** False if the scenario was cancelled or, in a run, no request to aim at arrived in time. */
+  /** In a test, false if the scenario was cancelled. In a run, false if nothing was injected, because no request to aim at arrived in time. */
   readonly metTraffic: boolean;
   /** True if a scenario of a run had nothing to test. Its last step says why. In a test, the call rejects instead. */
   readonly isSkipped?: true | undefined;

@@ -101,7 +101,7 @@ export const FULL_DISK: Scenario = {
   async play(run, write) {
     await failDisk(run, write, { kind: "error", code: "ENOSPC" });
     run.log(`Node ${write.leader} had no disk space for ${partitionOf(write)}.`);
-    await run.allowTraffic(FULL_DISK_MS);
+    await run.failRequestsFor(FULL_DISK_MS, []);
     // In the kafka profile, the leader has exited, and is replaced only when its session expires.
     await run.waitForFailover(write);
   },
@@ -117,7 +117,7 @@ export const SLOW_DISK: Scenario = {
     run.log(
       `Node ${write.leader} took ${DISK_STALL_MS} ms for each write to ${partitionOf(write)}.`,
     );
-    await run.allowTraffic(DISK_STALL_MS);
+    await run.failRequestsFor(DISK_STALL_MS, []);
   },
 };
 

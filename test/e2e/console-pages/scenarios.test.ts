@@ -68,10 +68,10 @@ describe.skipIf(!hasBrowser)("scenarios and outages", () => {
     await producer.connect();
     await producer.send({ topic: "orders", messages: [{ value: "order" }] }).catch(ignore);
     await producer.disconnect();
-    await user.sees(card, /In progress\. So far: All nodes crashed\.$/);
+    await user.sees(card, /In progress\. So far:( Node \d was killed\.){3}$/);
     await user.checksAccessibility();
     await user.press("Cancel scenarios");
-    await user.sees(card, /long-outage All nodes crashed\. The scenario was cancelled\.$/);
+    await user.sees(card, /long-outage( Node \d was killed\.){3} The scenario was cancelled\.$/);
   });
 
   test("the banner heals isolated nodes, and has its whole remedy on a phone", async () => {

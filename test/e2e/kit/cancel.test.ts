@@ -5,6 +5,7 @@ import { type Cluster, type ScenarioName, startCluster } from "../../../src/inde
 import { holdfast } from "../../support/cli.ts";
 import { START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { ConsoleClient } from "../../support/console-client.ts";
+import { until } from "../../support/until.ts";
 
 const CANCELLED = "The scenario was cancelled.";
 const HOUR_MS = 3_600_000;
@@ -37,7 +38,7 @@ async function begin(name: ScenarioName) {
   const result = cluster.scenario(name, { topic: name, timeoutMs: HOUR_MS, outageMs: HOUR_MS });
   await cluster.status();
   producer.send({ topic: name, acks: 1, messages: [{ value: "v" }] }).catch(ignore);
-  await api.until("timeline", {}, ({ faults }) => faults.some((each) => each.scenario === name));
+  await until(async () => (await faultKindsOf(name)).length > 0, "the first fault");
   return { result };
 }
 
@@ -57,16 +58,24 @@ test.for([
   expect(await faultKindsOf(name)).toEqual([firstKind]);
   const { metTraffic, steps } = await result;
   expect(metTraffic).toBe(false);
-  expect(steps.join(" ")).toMatch(
-    /^(Node \d, [^.]* stopped[^.]*\. )+The scenario was cancelled\.$/,
+  expect(steps.filter((step) => !step.includes("responses delayed")).join(" ")).toMatch(
+    /^(Node \d was (shut down|isolated)\. )+The scenario was cancelled\.$/,
   );
   expect(await cluster.status()).toMatchObject({ links: [], problems: [] });
+});
+
+test("a cancelled scenario lists a fault that it had not logged yet", async () => {
+  const { result } = await begin("rolling-restart");
+  await cluster.cancelScenarios();
+  const { steps } = await result;
+  expect(steps.join(" ")).toMatch(/was shut down\..* The scenario was cancelled\.$/);
 });
 
 test("an outage that the CLI cancels reports only what has happened", async () => {
   const { result } = await begin("long-outage");
   const { code } = await holdfast(`cluster cancel-scenarios --url ${cluster.controlUrl}`);
   expect(code).toBe(0);
-  expect((await result).steps).toEqual(["All nodes crashed.", CANCELLED]);
+  const kills = [1, 2, 3].map((id) => `Node ${id} was killed.`);
+  expect((await result).steps.toSorted()).toEqual([...kills, CANCELLED]);
   expect(await cluster.status()).toMatchObject({ problems: [] });
 });

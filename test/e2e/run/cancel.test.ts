@@ -10,7 +10,6 @@ test("an interrupted run injects no further fault of its step, and is not broken
     ...SCENARIOS["leader-crash"],
     async play(scenario) {
       await scenario.inject({ kind: "skew-clock", nodes: ["all"], ms: 1 });
-      scenario.log("The clock was skewed.");
       interrupted.abort();
       await scenario.inject({ kind: "power-off", nodes: ["all"] });
       scenario.log("All nodes lost power.");
@@ -27,7 +26,7 @@ test("an interrupted run injects no further fault of its step, and is not broken
     signal: interrupted.signal,
   });
   expect(report.timeline.faults.map(({ kind }) => kind)).toEqual(["skew-clock"]);
-  expect(report.run.scenarios).toMatchObject([{ steps: ["The clock was skewed."] }]);
+  expect(report.run.scenarios).toMatchObject([{ metTraffic: true, steps: [] }]);
   expect(report.verdict).toBe("inconclusive");
   expect(report.doubts.map(({ code }) => code)).toContain("interrupted");
   expect(report.doubts.map(({ code }) => code)).not.toContain("run-broke");

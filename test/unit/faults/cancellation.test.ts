@@ -9,15 +9,17 @@ import { FakeTarget } from "./fake-target.ts";
 async function openSession() {
   const target = new FakeTarget([]);
   const aborted = new AbortController();
-  const session = abortable(await target.open({ scenario: "s", apis: [] }), aborted.signal);
+  const session = abortable(
+    { ...(await target.open({ scenario: "s", apis: [] })), hasBegun: true },
+    aborted.signal,
+  );
   return { target, aborted, session };
 }
 
-test("a fault in progress resolves, and a wait in progress has no result", async () => {
+test("a wait in progress has no result", async () => {
   const { aborted, session } = await openSession();
-  const [fault, wait] = [session.inject({ kind: "heal" }), session.waitForTakeover("billing")];
+  const wait = session.waitForTakeover("billing");
   aborted.abort();
-  await expect(fault).resolves.toBeUndefined();
   await expect(wait).rejects.toSatisfy(isCancellation);
 });
 

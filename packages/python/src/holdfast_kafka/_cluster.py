@@ -134,7 +134,7 @@ class Cluster:
             raise
         steps += result["steps"]
         if not result["metTraffic"]:
-            raise AssertionError(f"The scenario {name} was cancelled, so it has tested nothing.")
+            raise AssertionError(f"The scenario {name} was cancelled, so its test is incomplete.")
 
     def assert_no_data_loss(
         self,

@@ -15,8 +15,8 @@ export interface StateFault {
 
 /** A scenario has neither `result` nor `error` until it has ended. */
 export type StartedScenario = InputOf<"scenario"> & {
-  /** The sentences that it has logged so far. */
-  readonly steps: string[];
+  /** Until it has ended, a sentence for each of its faults so far. */
+  readonly faults: readonly string[];
   result?: OutputOf<"scenario">;
   error?: string;
 };

@@ -10,6 +10,7 @@ import { choiceOf, optionalTextOf } from "../../text/form.ts";
 
 /** Only the process that runs the application can crash it. */
 const NAMES = SCENARIO_NAMES.filter((name) => !isCrashScenario(name));
+const WAITING = "In progress. Its faults start with the next request that it can aim at.";
 
 /** Runs a sequence of faults that is aimed at the clients' traffic. */
 export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenario[] }) {
@@ -68,15 +69,12 @@ async function start(form: FormData): Promise<void> {
   await control("startScenario", { name, topic, group });
 }
 
-function Outcome({ steps, result, error }: StartedScenario) {
+function Outcome({ faults, result, error }: StartedScenario) {
   if (error !== undefined) return <ErrorNotice message={error} />;
-  if (steps.length === 0) {
-    return result === undefined ? (
-      <p class="muted">In progress. Its faults start with the next request that it can aim at.</p>
-    ) : (
-      <Notice tone="warning">The scenario was cancelled, so nothing was injected.</Notice>
-    );
-  }
+  const steps = result?.steps ?? faults;
+  if (result?.steps.length === 0)
+    return <Notice tone="warning">The scenario was cancelled, so nothing was injected.</Notice>;
+  if (steps.length === 0) return <p class="muted">{WAITING}</p>;
   return (
     <>
       {result === undefined && <p class="muted">In progress. So far:</p>}

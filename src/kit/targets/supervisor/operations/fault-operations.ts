@@ -79,13 +79,11 @@ export const FAULT_OPERATIONS = {
   },
 
   async scenario(supervisor, input) {
-    return supervisor.scenarios.resultOf(
-      await supervisor.scenarios.start(supervisor.target, input),
-    );
+    return supervisor.scenarios.resultOf(await supervisor.scenarios.start(supervisor, input));
   },
 
   async startScenario(supervisor, input) {
-    return { id: await supervisor.scenarios.start(supervisor.target, input) };
+    return { id: await supervisor.scenarios.start(supervisor, input) };
   },
 
   waitForScenario(supervisor, { id }) {

@@ -10,7 +10,7 @@ import type { TargetSession } from "../../../../faults/model/fault-target.ts";
 import type { ScenarioAim } from "../../../../faults/model/types.ts";
 import type { StartedScenario } from "../../../control/api/active-faults.ts";
 import type { InputOf, OutputOf } from "../../../control/api/operations.ts";
-import type { ClusterTarget } from "./target.ts";
+import type { Supervisor } from "../supervisor.ts";
 
 type ScenarioResult = OutputOf<"scenario">;
 
@@ -26,13 +26,27 @@ export class StartedScenarios {
   }
 
   /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
-  async start(target: ClusterTarget, input: InputOf<"scenario">): Promise<number> {
+  async start(cluster: Supervisor, input: InputOf<"scenario">): Promise<number> {
     const { name } = input;
     const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
     const { apis } = scenario;
-    const opening = target.open({ scenario: name, apis });
-    const started: StartedScenario = { ...input, steps: [] };
-    const playing = opening.then((session) => play(target, session, scenario, started));
+    const opening = cluster.target.open({ scenario: name, apis });
+    let firstFault = Infinity;
+    const started: StartedScenario = {
+      ...input,
+      // A scenario logs a step when it is complete, so only the timeline knows what has happened so far.
+      get faults() {
+        const own = cluster.faultHistory.slice(firstFault).filter((each) => each.scenario === name);
+        return own.map(({ description }) => `${description}.`);
+      },
+    };
+    const playing = opening.then(async (session) => {
+      firstFault = cluster.faultHistory.length;
+      const steps = await play(session, scenario, input).finally(() => session.close());
+      if (steps !== null) return { name, metTraffic: true, steps };
+      const { faults } = started;
+      return { name, metTraffic: false, steps: faults.length === 0 ? [] : [...faults, CANCELLED] };
+    });
     playing.then(
       (result) => (started.result = result),
       (error: unknown) => (started.error = messageOf(error)),
@@ -50,39 +64,31 @@ export class StartedScenarios {
   }
 }
 
-/** Plays a scenario. Rejects with `INVALID_STATE` if it has tested nothing, unless it was cancelled. */
+/** Resolves with a scenario's steps, or with null if it was cancelled. Rejects with `INVALID_STATE` if it has tested nothing. */
 async function play(
-  target: ClusterTarget,
   session: TargetSession,
   scenario: AnyScenario,
-  { name, steps, ...aim }: StartedScenario,
-): Promise<ScenarioResult> {
+  { name, ...aim }: InputOf<"scenario">,
+): Promise<string[] | null> {
+  const steps: string[] = [];
   const skipReasons: string[] = [];
   const log = (sentence: string, isSkipped?: boolean): void => {
     (isSkipped === true ? skipReasons : steps).push(sentence);
   };
   try {
     const context = { session, application: null, log };
-    const metTraffic = await (
-      "state" in scenario
-        ? playCombination(scenario, { scenario: name, ...aim }, context)
-        : playScenario(scenario, aim, context)
-    ).catch((error: unknown) => {
-      if (isCancellation(error)) return false;
-      throw error;
-    });
-    if (await session.isCancelled()) {
-      // Empty steps mean that nothing was injected, and a scenario that has begun may not have logged its fault yet.
-      if (target.scenario !== null) steps.push(CANCELLED);
-      return { name, metTraffic: false, steps };
-    }
-    if (metTraffic && skipReasons.length === 0) return { name, metTraffic, steps };
+    const metTraffic = await ("state" in scenario
+      ? playCombination(scenario, { scenario: name, ...aim }, context)
+      : playScenario(scenario, aim, context));
+    if (await session.isCancelled()) return null;
+    if (metTraffic && skipReasons.length === 0) return steps;
     const problem = metTraffic
       ? `had nothing to test. ${[...steps, ...skipReasons].join(" ")}`
       : describeMiss(scenario, aim);
     throw new ClusterError("INVALID_STATE", `The scenario ${name} ${problem}`);
-  } finally {
-    await session.close();
+  } catch (error) {
+    if (isCancellation(error)) return null;
+    throw error;
   }
 }
 

@@ -147,6 +147,7 @@ export class ClusterSession implements TargetSession {
 
   async inject(fault: ClusterFault, options: InjectOptions = {}): Promise<void> {
     const { kind, ...input } = fault;
+    this.hasBegun = true;
     this.#needsRecovery ||= disturbsNodes(fault);
     if (kind === "rebalance") return this.#rebalance(parseInput("rebalance", input).group, options);
     if (kind === "disk-fault") {

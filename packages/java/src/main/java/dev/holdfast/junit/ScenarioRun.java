@@ -38,7 +38,7 @@ record ScenarioRun(ClusterControl cluster, Future<Map<String, Object>> result) {
     if (!Json.<Boolean>get(output, "metTraffic")) {
       String name = Json.get(output, "name");
       throw new AssertionError(
-          "The scenario " + name + " was cancelled, so it has tested nothing.");
+          "The scenario " + name + " was cancelled, so its test is incomplete.");
     }
     return List.copyOf(Json.<List<String>>get(output, "steps"));
   }
