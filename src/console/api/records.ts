@@ -41,13 +41,10 @@ export interface Tail {
   readonly positions: string;
 }
 
-/**
- * Texts that a record must contain, ignoring case: in its bytes as UTF-8, or in the form of record-text.ts, such as hex. It
- * matches if it contains all that are not empty.
- */
+/** Texts that a record must all contain, ignoring case: as UTF-8, or as the table shows it, such as in hex. */
 export interface RecordFilter {
   readonly key?: string | undefined;
-  /** Searched in each header, written as `name=value`. */
+  /** Searched in the headers, written as `name=value, name=value`. */
   readonly header?: string | undefined;
   /** Searched in the key, the value and the headers. */
   readonly text?: string | undefined;
@@ -105,6 +102,8 @@ export interface TopicRecord {
 /** The end of a producer's transaction in one partition. */
 export interface Marker extends Pick<TopicRecord, "partition" | "offset" | "producerId"> {
   readonly outcome: "committed" | "aborted";
+  /** That of its page. An earlier record may have another marker, which the page does not list. */
+  readonly lastStableOffset: number;
 }
 
 /** A key or value. It comes from a producer, so a page must show it as text only. */

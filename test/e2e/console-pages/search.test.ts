@@ -80,6 +80,8 @@ describe.skipIf(!hasBrowser)("a search of records", () => {
     const none = { Text: "", Key: "", Header: "" };
     for (const [fields, found] of [
       [{ Key: "00ABcd" }, "key"],
+      [{ Text: "hex fffe01" }, "hex fffe01"],
+      [{ Key: "null", Text: "header" }, "header"],
       [{ Text: "fffe01" }, "hex fffe01"],
       [{ Header: "id=0x002a" }, "header"],
       [{ Text: '{ "id": 7 }' }, '\\{ "id": 7 \\}'],
@@ -158,6 +160,7 @@ describe.skipIf(!hasBrowser)("a search of records", () => {
 
   test.for([
     [{ Value: "x".repeat(2_200_000) }, /^Value: .* max\.message\.bytes is 1048588,/],
+    [{ Headers: "trace" }, /^Headers: the line "trace" must have the form name=value\.$/],
     [{ Headers: `${"x".repeat(10_001)}=1` }, /^Headers: must have a length of at most 10000$/],
   ] as const)(
     "an error of a produce names its field and the limit (%#)",

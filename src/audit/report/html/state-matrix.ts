@@ -51,7 +51,7 @@ export function renderStateMatrix(report: Report, groups: readonly ShownGroup[])
   const renderCell = (cell: Cell | undefined): Markup =>
     cell === undefined
       ? markup`<td></td>`
-      : markup`<td>${renderResults(cell.name, stepsByName.get(cell.name) ?? [], groups)}<small>${renderStepName(cell.name)}</small></td>`;
+      : markup`<td>${renderResults(cell.name, stepsByName.get(cell.name) ?? [], groups)}<small>${cell.row === cell.name ? titleOfStep(cell.name) : renderStepName(cell.name)}</small></td>`;
   const renderRows = (shown: readonly Cell[]): Markup[] =>
     Array.from(
       Map.groupBy(shown, ({ row }) => row),

@@ -13,13 +13,9 @@ export function formatCount(count: number): string {
 }
 
 /** For example "1,200 sent, 7 stored". A null count is unknown. */
-export function formatCounts(
-  counts: Readonly<Record<string, number | null>>,
-  separator = ", ",
-): string {
-  const texts = Object.entries(counts).map(
-    ([name, count]) => `${count === null ? "an unknown number" : formatCount(count)} ${name}`,
-  );
+export function formatCounts(counts: Record<string, number | null>, separator = ", "): string {
+  const textOf = (count: number | null) => (count === null ? "unknown" : formatCount(count));
+  const texts = Object.entries(counts).map(([name, count]) => `${textOf(count)} ${name}`);
   return texts.join(separator);
 }
 

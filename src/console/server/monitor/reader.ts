@@ -83,11 +83,9 @@ export class ClusterReader {
     this.#polls = new Map([...this.#polls].filter(([nodeId]) => listedIds.has(nodeId)));
     const led = partitionsByLeader(metadata);
     // The commits are read first, so that one beyond a high watermark is not merely the newer of the two.
-    await Promise.all(
-      brokers.map((broker) => this.#pollsOf(broker).groups.refresh(() => readGroups(broker))),
-    );
+    const groups = await Promise.all(brokers.map((broker) => this.#readGroups(broker)));
     const [readings] = await Promise.all([
-      Promise.all(brokers.map((broker) => this.#readBroker(broker, led.get(broker.nodeId) ?? []))),
+      Promise.all(brokers.map((broker, index) => this.#readBroker(broker, led, groups[index]))),
       this.#maybeReadMinIsrs(metadata),
     ]);
     return {
@@ -129,11 +127,19 @@ export class ClusterReader {
     }));
   }
 
+  async #readGroups(broker: Broker): Promise<BrokerReading["groups"]> {
+    const { groups } = this.#pollsOf(broker);
+    await groups.refresh(() => readGroups(broker));
+    return currentValueOf(groups);
+  }
+
   async #readBroker(
     broker: Broker,
-    led: readonly TopicPartitions[],
+    ledByBroker: ReadonlyMap<number, readonly TopicPartitions[]>,
+    groups: BrokerReading["groups"] = null,
   ): Promise<readonly [number, BrokerReading]> {
     const polls = this.#pollsOf(broker);
+    const led = ledByBroker.get(broker.nodeId) ?? [];
     await Promise.all([
       polls.offsets.refresh(async () => ({
         logStart: await listOffsets(broker.send, led, LOG_START),
@@ -145,7 +151,7 @@ export class ClusterReader {
       isResponding: !polls.offsets.hasFailed,
       offsets: currentValueOf(polls.offsets),
       isLate: polls.offsets.isReading,
-      groups: currentValueOf(polls.groups),
+      groups,
       transactions: currentValueOf(polls.transactions),
     };
     return [broker.nodeId, reading];

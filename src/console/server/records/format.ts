@@ -18,15 +18,6 @@ export function matcherOf(filter: RecordFilter = {}): (record: DecodedRecord) =>
   const [key = "", header = "", text = ""] = [filter.key, filter.header, filter.text].map((each) =>
     each?.toLowerCase(),
   );
-  const inHeaders = ({ headers }: DecodedRecord, wanted: string) =>
-    headers.some(({ key: name, value }) =>
-      contains(`${name}=${value?.toString() ?? ""}`, wanted, () =>
-        headerTextOf({ name, value: payloadOf(value, Infinity) }),
-      ),
-    );
-  const inPayload = (bytes: Buffer | null, wanted: string) =>
-    bytes !== null &&
-    contains(bytes.toString(), wanted, () => payloadOf(bytes, Infinity)?.data ?? "");
   return (record) =>
     (key === "" || inPayload(record.key, key)) &&
     (header === "" || inHeaders(record, header)) &&
@@ -78,6 +69,20 @@ export function payloadOf(bytes: Buffer | null, maxBytes = MAX_PAYLOAD_BYTES): P
   return text === null || CONTROL_CHARACTER.test(text)
     ? { encoding: "hex", data: head.toString("hex"), sizeBytes: bytes.length, isTruncated }
     : { encoding: "utf8", data: text, sizeBytes: bytes.length, isTruncated };
+}
+
+function inPayload(bytes: Buffer | null, wanted: string): boolean {
+  if (bytes === null) return wanted === "null";
+  // A cell has the word "hex" before the digits.
+  const label = wanted.startsWith("hex ") ? "hex " : "";
+  return contains(bytes.toString(), wanted, () => `${label}${payloadOf(bytes, Infinity)?.data}`);
+}
+
+function inHeaders({ headers }: DecodedRecord, wanted: string): boolean {
+  const text = headers.map(({ key, value }) => `${key}=${value?.toString() ?? ""}`).join(", ");
+  const shown = () =>
+    headers.map(({ key, value }) => headerTextOf({ name: key, value: payloadOf(value, Infinity) }));
+  return contains(text, wanted, () => shown().join(", "));
 }
 
 /** Searches the text itself, and then what the table shows for it, if that may differ. */

@@ -1,7 +1,7 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { TimeSlice } from "../../../base/time-slice.ts";
-import type { Marker, TopicRecord } from "../../api/records.ts";
+import type { Marker, RecordPage, TopicRecord } from "../../api/records.ts";
 import type { DecodedRecord } from "./batches.ts";
 import type { Direction } from "./cursor.ts";
 import { toTopicRecord } from "./format.ts";
@@ -16,11 +16,7 @@ export interface MergeOptions {
   readonly fetch: (scans: readonly PartitionScan[]) => Promise<number>;
 }
 
-export interface MergeResult {
-  /** Oldest first. */
-  readonly records: readonly TopicRecord[];
-  readonly markers: readonly Marker[];
-  readonly scannedCount: number;
+export interface MergeResult extends Pick<RecordPage, "records" | "markers" | "scannedCount"> {
   /** The number of partitions that have records, none of which fit into the budget. */
   readonly unreadCount: number;
 }

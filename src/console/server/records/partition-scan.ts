@@ -46,20 +46,15 @@ export interface Fetched {
 }
 
 export const MAX_FETCH_BYTES = 1024 * 1024;
-/** The share of a response that a backward window is meant to fill. One that does not fit is fetched in vain. */
-const WINDOW_FILL = 0.75;
+/** A backward window is meant to take this many fetches, because its last one also returns batches that have been read. */
+const WINDOW_FETCHES = 4;
 const MAX_GROWTH = 4;
-
-const MARKER_OUTCOMES: Readonly<Record<string, Marker["outcome"]>> = {
-  "commit-marker": "committed",
-  "abort-marker": "aborted",
-};
 
 /**
  * Reads one partition in either direction, without I/O: the caller carries out each `plan`.
  *
  * Kafka reads only forward. To go backward, a scan fetches a window of offsets that ends at its position.
- * If the response does not reach that far, it tries a smaller window.
+ * If that has far more bytes than expected, it tries a smaller window.
  */
 export class PartitionScan {
   readonly partition: number;
@@ -74,6 +69,8 @@ export class PartitionScan {
   /** Decoded, but not taken. The next is last. */
   #records: DecodedRecord[] = [];
   #windowCount: number;
+  /** The batches that have been fetched of a window that is not complete, oldest first. */
+  #window: Batch[] = [];
   #fetchBytes: number;
   #hasFailed = false;
   #newest: DecodedRecord | undefined;
@@ -109,10 +106,11 @@ export class PartitionScan {
 
   /** The head, if it is a marker that the broker's list of aborted transactions does not cover. */
   get marker(): Marker | undefined {
-    const { head, partition } = this;
-    if (head === undefined || head.offset < this.#options.bounds.lastStableOffset) return undefined;
-    const outcome = MARKER_OUTCOMES[head.transaction ?? ""];
-    return outcome && { partition, offset: head.offset, producerId: head.producerId, outcome };
+    const { lastStableOffset } = this.#options.bounds;
+    const { offset = -1, producerId = null, transaction } = this.head ?? {};
+    if (offset < lastStableOffset || transaction?.endsWith("marker") !== true) return undefined;
+    const outcome = transaction === "commit-marker" ? "committed" : "aborted";
+    return { partition: this.partition, offset, producerId, outcome, lastStableOffset };
   }
 
   get hasAdvanced(): boolean {
@@ -145,7 +143,8 @@ export class PartitionScan {
     }
     const isStable = offset <= lastStableOffset;
     const minOffset = isStable ? logStartOffset : lastStableOffset;
-    const fetchOffset = Math.max(minOffset, offset - this.#windowCount);
+    const fetchOffset =
+      this.#window.at(-1)?.nextOffset ?? Math.max(minOffset, offset - this.#windowCount);
     return { fetchOffset, endOffset: offset, maxBytes, isStable };
   }
 
@@ -161,17 +160,26 @@ export class PartitionScan {
       this.fail("the broker returned records before the requested offset");
     } else if (this.#isForward) {
       this.#accept(batches, fetchOffset, Math.min(reachedOffset, endOffset));
-    } else if (reachedOffset >= endOffset) {
-      // The whole first batch counts, so that no later window fetches and decodes it again.
-      const firstOffset = Math.min(fetchOffset, batches[0]?.baseOffset ?? Infinity);
-      this.#accept(batches, Math.max(firstOffset, this.#options.bounds.logStartOffset), endOffset);
-      const growth = Math.min((WINDOW_FILL * this.#fetchBytes) / records.length, MAX_GROWTH);
-      // In a compacted range, the response has only later batches, which say nothing about the earlier ones.
-      if (this.#batches.length === 0) this.#windowCount *= MAX_GROWTH;
-      else this.#windowCount = Math.ceil(growth * (reachedOffset - firstOffset));
     } else {
-      this.#windowCount = Math.min(reachedOffset - fetchOffset, endOffset - reachedOffset);
+      this.#extendWindow(batches, fetchOffset, reachedOffset);
     }
+  }
+
+  /** Adds a response to the backward window. Accepts the window if it is complete, and sizes the next by its bytes. */
+  #extendWindow(fetched: readonly Batch[], fetchOffset: number, reachedOffset: number): void {
+    const endOffset = this.#fetchedOffset;
+    const batches = this.#window
+      .splice(0)
+      .concat(fetched.filter((each) => each.baseOffset < endOffset));
+    // The whole first batch counts, so that no later window fetches and decodes it again.
+    const firstOffset = Math.min(fetchOffset, batches[0]?.baseOffset ?? Infinity);
+    const sizeBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    const growth = (WINDOW_FETCHES * this.#fetchBytes) / sizeBytes;
+    if (reachedOffset >= endOffset) {
+      this.#accept(batches, Math.max(firstOffset, this.#options.bounds.logStartOffset), endOffset);
+      this.#windowCount = Math.ceil(Math.min(growth, MAX_GROWTH) * (endOffset - firstOffset));
+    } else if (growth > 1 / MAX_GROWTH) this.#window = batches;
+    else this.#windowCount = Math.min(reachedOffset - firstOffset, endOffset - reachedOffset);
   }
 
   /** Ends the scan at its current offset. */

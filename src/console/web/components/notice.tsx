@@ -28,18 +28,15 @@ export function ErrorNotice({ message }: { message: string | null }) {
 }
 
 /** The start of a problem with an input, such as "createTopic: partitions: ", or ". headers[0].name: " for a later one. */
-const PROPERTY = /(?:^\w+: |(?<=\. ))(\w+(?:\.\w+|\[[^\]]*\])*): /g;
+const PROPERTY = /(?:^\w+: |(?<=\. ))([\w.]+)(?:\[\S*)?: /g;
 
-/** Replaces the properties that the server names with the labels of their fields. */
+/** Replaces the properties that the server names with the labels of their fields, and drops the operation's name. */
 function withLabels(message: string): string {
   const scope = document.querySelector("dialog[open]") ?? document;
-  return message.replaceAll(PROPERTY, (property, path: string) => {
-    const [label] = path
-      .replace(/\[.*/s, "")
-      .split(".")
-      .flatMap(
-        (name) => scope.querySelector<HTMLInputElement>(`[name="${name}"]`)?.labels?.[0] ?? [],
-      );
+  const labeled = message.replaceAll(PROPERTY, (property, path: string) => {
+    const fields = path.split(".").map((name) => `[name="${name}"]`);
+    const label = scope.querySelector<HTMLInputElement>(fields.join())?.labels?.[0];
     return label === undefined ? property : `${label.textContent}: `;
   });
+  return labeled.replace(/^[a-z]\w*: /, "");
 }

@@ -18,10 +18,8 @@ export function RecoveryButtons({ nodes }: { nodes: readonly NodeSummary[] }) {
   );
 }
 
-export function HealButton({ isEnabled }: { isEnabled: boolean }) {
-  return (
-    <ActionButton label="Heal the network" isEnabled={isEnabled} run={() => control("heal", {})} />
-  );
+export function HealButton(props: { isEnabled: boolean }) {
+  return <ActionButton label="Heal the network" run={() => control("heal", {})} {...props} />;
 }
 
 export function RestoreButton(props: { class?: string }) {

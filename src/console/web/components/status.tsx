@@ -94,15 +94,12 @@ export function GroupState(group: Rated<Pick<GroupSummary, "state">>) {
 export function Lag(group: Rated<GroupSummary>) {
   const isCurrent = useIsCurrent(group);
   if (isCurrent && group.isLagComplete) return <>{formatNumber(group.lag)}</>;
-  const doubt = <Badge tone="warning">{isCurrent ? "Incomplete" : "Last known"}</Badge>;
+  const doubt = isCurrent ? "Incomplete" : "Last known";
+  const willSkip = isCurrent && group.beyondEndCount > 0;
   return (
     <>
       {formatNumber(group.lag)}{" "}
-      {isCurrent && group.beyondEndCount > 0 ? (
-        <Badge tone="error">Will skip records</Badge>
-      ) : (
-        doubt
-      )}
+      <Badge tone={willSkip ? "error" : "warning"}>{willSkip ? "Will skip records" : doubt}</Badge>
     </>
   );
 }

@@ -11,9 +11,9 @@ export const MAX_TAIL_RECORDS = 200;
 const MAX_LOSSES = 5;
 
 /** Returns the cursor for the records that a search has not scanned, or null if there are none. */
-export function restOf(page: RecordPage, mode: Mode): string | null {
-  if (mode === "older") return page.older;
-  return page.hasNewer ? page.newer : null;
+export function restOf({ older, newer, hasNewer }: RecordPage, mode: Mode): string | null {
+  if (mode === "older") return older;
+  return hasNewer ? newer : null;
 }
 
 /** Returns the max number of records for the read that follows `page`. */
@@ -55,12 +55,10 @@ export function join(first: RecordPage | null, second: RecordPage, mode: Mode): 
 function withOutcomes(page: RecordPage): RecordPage {
   const records = page.records.map((record) => {
     if (record.transaction !== "pending") return record;
-    const marker = page.markers.find(
-      ({ partition, producerId, offset }) =>
-        partition === record.partition &&
-        producerId === record.producerId &&
-        offset > record.offset,
-    );
+    const { partition, producerId, offset } = record;
+    const marker = page.markers
+      .filter((each) => each.lastStableOffset <= offset && offset < each.offset)
+      .find((each) => each.partition === partition && each.producerId === producerId);
     return { ...record, transaction: marker?.outcome ?? record.transaction };
   });
   return { ...page, records };

@@ -34,11 +34,8 @@ export function useRecords(reading: Reading): Records {
     setState((previous) => ({ ...previous, isScanning: true }));
     return repeat(async ({ signal, isStopped }) => {
       try {
-        page = join(
-          page,
-          await call("records", { ...query, from, limit: limitOf(page, mode) }, signal),
-          mode,
-        );
+        const input = { ...query, from, limit: limitOf(page, mode) };
+        page = join(page, await call("records", input, signal), mode);
       } catch (error) {
         if (!isStopped()) setState({ page, isScanning: false, error: messageOf(error) });
         return RETRY_MS;

@@ -150,8 +150,8 @@ function BeyondEnd({ count }: { count: number }) {
   const title = `The committed offset is beyond the log's end in ${countOf(count, "partition")}`;
   return (
     <Notice tone="error" title={title}>
-      New records get offsets that the group has committed. It skips them if the log reaches its
-      offset before a consumer notices. Reset the group's offsets.
+      The group skips the new records below that offset, unless a consumer notices in time. Reset it
+      with <code>kafka-consumer-groups --reset-offsets</code>.
     </Notice>
   );
 }

@@ -32,14 +32,15 @@ export function pairsOf(form: FormData, name: string): [name: string, value: str
   return exactPairsOf(form, name).map(([key, value]) => [key.trim(), value.trim()]);
 }
 
-/** Parses lines of the form `name=value`. Throws if a line has no name. */
+/** Parses lines of the form `name=value`. Throws as the server does if a line has no name. */
 export function exactPairsOf(form: FormData, name: string): [name: string, value: string][] {
   const lines = textOf(form, name).split(/\r?\n/);
   return lines
     .filter((line) => line.trim() !== "")
     .map((line) => {
       const position = line.indexOf("=");
-      if (position < 1) throw new Error(`The line "${line}" must have the form name=value.`);
+      if (position < 1)
+        throw new Error(`form: ${name}: the line "${line}" must have the form name=value.`);
       return [line.slice(0, position), line.slice(position + 1)];
     });
 }

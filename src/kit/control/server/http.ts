@@ -100,8 +100,7 @@ export async function startProtectedServer(
 /** Whether a browser has opened a server's base URL with an old or mistyped token. */
 function hasOnlyWrongToken(error: unknown, { method, url, headers }: FastifyRequest): boolean {
   const isPage = method === "GET" && headers.accept?.startsWith("text/html") === true;
-  const isForbidden = error instanceof ClusterError && error.code === "FORBIDDEN";
-  return isPage && isForbidden && /^\/[^/?]+\/?$/.test(url);
+  return isPage && errorBodyOf(error).code === "FORBIDDEN" && /^\/[^/?]+\/?(\?|$)/.test(url);
 }
 
 /**

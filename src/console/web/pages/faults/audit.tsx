@@ -30,12 +30,7 @@ const TONES = { passed: "good", failed: "error", inconclusive: "warning" } as co
 const FIELDS = [
   { label: "Topics", name: "topics", placeholder: "All" },
   { label: "Allow", name: "allow", placeholder: "No risk" },
-  {
-    label: "Failed writes (at most)",
-    name: "atMost",
-    type: "number",
-    placeholder: "None expected",
-  },
+  { label: "Failed writes (at most)", name: "atMost", type: "number", placeholder: "None" },
 ] as const;
 
 const FINDING_COLUMNS: readonly Column<Finding>[] = [
@@ -124,7 +119,8 @@ function Report({ report }: { report: AuditReport }) {
   const isCurrent = error === null && hasLaterFault === false && ageMs < CURRENT_MS;
   const { verdict, headline, notes } = conclusionOf(report);
   const tone = verdict === "passed" && !isCurrent ? "neutral" : TONES[verdict];
-  const doubts = report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`);
+  const byRemedy = [...Map.groupBy(report.doubts, ({ remedy }) => remedy)];
+  const doubts = byRemedy.flatMap(([remedy, same]) => [...same.map((each) => each.reason), remedy]);
   const { totals, findings, warnings } = report;
   return (
     <>

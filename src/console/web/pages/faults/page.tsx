@@ -11,12 +11,7 @@ import { TimelineCard } from "./timeline.tsx";
 
 export function FaultsPage() {
   const active = useQuery("activeFaults", {});
-  const actions = (
-    <>
-      <RequestLogButton />
-      <RestoreButton class="primary" />
-    </>
-  );
+  const actions = [<RequestLogButton key="log" />, <RestoreButton key="restore" class="primary" />];
   return (
     <Page title="Faults" actions={actions}>
       <NodesCard links={active.data?.links ?? []} />

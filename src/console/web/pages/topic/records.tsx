@@ -40,7 +40,7 @@ export function RecordsTab({ topic }: { topic: string }) {
           {warning}
         </Notice>
       ))}
-      <Unsearched records={records} reading={reading} />
+      <Unsearched {...records} {...reading} />
       <div class="row">
         <span class="muted small grow">{summaryOf(records, isTailing, offset)}</span>
         {turnButton("Newer", page?.hasNewer === true ? page.newer : null)}
@@ -60,12 +60,9 @@ export function RecordsTab({ topic }: { topic: string }) {
 }
 
 /** Says that a search has stopped before the end of the topic. */
-function Unsearched({ records, reading }: { records: Records; reading: Reading }) {
-  const { page, isScanning } = records;
-  const { query, mode } = reading;
-  const isSearch = mode !== "tail" && Object.values(query.filter ?? {}).some(Boolean);
-  const cursor = isSearch && page !== null && !isScanning ? restOf(page, mode) : null;
-  if (cursor === null) return null;
+function Unsearched({ page, isScanning, query, mode }: Records & Reading) {
+  const cursor = page === null || isScanning || mode === "tail" ? null : restOf(page, mode);
+  if (cursor === null || !Object.values(query.filter ?? {}).some(Boolean)) return null;
   return (
     <Notice tone="warning">
       The search has stopped here, and {mode} records may match too.{" "}
