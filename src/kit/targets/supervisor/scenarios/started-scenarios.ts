@@ -6,12 +6,13 @@ import { playCombination } from "../../../../faults/play-combination.ts";
 import { playScenario } from "../../../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../faults/scenarios/built-in.ts";
 import type { AnyScenario } from "../../../../faults/selection.ts";
-import type { TargetSession } from "../../../../faults/model/fault-target.ts";
+import type { Target, TargetSession } from "../../../../faults/model/fault-target.ts";
 import type { ScenarioAim } from "../../../../faults/model/types.ts";
 import type { StartedScenario } from "../../../control/api/active-faults.ts";
 import type { InputOf, OutputOf } from "../../../control/api/operations.ts";
-import type { Supervisor } from "../supervisor.ts";
+import type { RecordedFault } from "../../../../timeline/source.ts";
 
+type Cluster = { readonly target: Target; readonly faultHistory: readonly RecordedFault[] };
 type ScenarioResult = OutputOf<"scenario">;
 
 /** The scenarios that were started through the control API, with their results. Ids count from 1. */
@@ -26,11 +27,10 @@ export class StartedScenarios {
   }
 
   /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
-  async start(cluster: Supervisor, input: InputOf<"scenario">): Promise<number> {
+  async start(cluster: Cluster, input: InputOf<"scenario">): Promise<number> {
     const { name } = input;
     const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
-    const { apis } = scenario;
-    const opening = cluster.target.open({ scenario: name, apis });
+    const opening = cluster.target.open({ scenario: name, apis: scenario.apis });
     let firstFault = Infinity;
     const started: StartedScenario = {
       ...input,
