@@ -347,6 +347,8 @@ describe("npx holdfast-kafka", () => {
 
   test("finishes a cell whose output pipe is closed early", async () => {
     const script = `npx --loglevel=error --no -- holdfast-kafka ${LAB} | true; echo \${PIPESTATUS[0]}`;
-    expect((await project.outputOf("bash", ["-c", script])).trim()).toBe("0");
+    const output = await project.outputOf("bash", ["-c", script]);
+    // A cell that takes 10 seconds also reports its progress.
+    expect(output.replace(/^0 of 1 run done .*$/gm, "").trim()).toBe("0");
   });
 });
