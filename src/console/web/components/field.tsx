@@ -33,6 +33,7 @@ export function Input(props: InputProps) {
             name={name}
             {...kind}
             step="any"
+            max={type === "datetime-local" ? "9999-12-31T23:59:59" : undefined}
             required={isRequired}
             pattern={props.pattern}
             defaultValue={initial}
