@@ -74,12 +74,14 @@ describe.skipIf(!hasBrowser)("a search of records", () => {
       { value: Buffer.from([0xff, 0xfe, 0x01]) },
       { value: "header", headers: { id: Buffer.from([0, 0x2a]) } },
       { value: '{\n  "id": 7\n}' },
+      { value: "a\u202eb" },
     ];
     await fill("binary", [messages]);
     const user = await open("topics/binary/records");
     const none = { Text: "", Key: "", Header: "" };
     for (const [fields, found] of [
       [{ Key: "00ABcd" }, "key"],
+      [{ Text: "u{202e}b" }, String.raw`a\\u\{202e\}b`],
       [{ Text: "hex fffe01" }, "hex fffe01"],
       [{ Key: "null", Text: "header" }, "header"],
       [{ Text: "fffe01" }, "hex fffe01"],
@@ -110,6 +112,14 @@ describe.skipIf(!hasBrowser)("a search of records", () => {
     expect(await newYork.page.getByLabel("Time", { exact: true }).inputValue()).toBe(
       "2026-01-01T00:00",
     );
+  });
+
+  test("a year with five digits is rejected at its field", async () => {
+    const { page, problems } = await openUrl(`${cluster.controlUrl}#/topics/orders/records`);
+    const user = new User(page);
+    await search(user, { "Start at": "time", Time: "20260-01-01T00:00" });
+    expect(await page.locator("[name=time]:invalid").count()).toBe(1);
+    expect(problems).toEqual([]);
   });
 
   test("a tail shows outcomes behind an open transaction, also with a filter and in a dialog", async () => {

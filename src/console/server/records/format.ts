@@ -12,6 +12,8 @@ const MAX_HEADER_NAME_LENGTH = 1024;
 const CONTROL_CHARACTER = /[^\P{Cc}\t\n\r]/u;
 /** A character other than printable ASCII, or a run of spaces. */
 const MAY_LOOK_DIFFERENT = /[^ -~]| {2}/;
+/** A search that can match collapsed spaces, an escape such as `\u{1b}`, or hex digits. No other needs a cell's text. */
+const MAY_NEED_CELL_TEXT = /[ \\{}]|^[\da-fu]+$/;
 
 /** Returns the test of a filter. It searches whole keys and values, also beyond MAX_PAYLOAD_BYTES. */
 export function matcherOf(filter: RecordFilter = {}): (record: DecodedRecord) => boolean {
@@ -73,6 +75,7 @@ export function payloadOf(bytes: Buffer | null, maxBytes = MAX_PAYLOAD_BYTES): P
 
 function inPayload(bytes: Buffer | null, wanted: string): boolean {
   if (bytes === null) return wanted === "null";
+  if (!MAY_NEED_CELL_TEXT.test(wanted)) return bytes.toString().toLowerCase().includes(wanted);
   // A cell has the word "hex" before the digits.
   const label = wanted.startsWith("hex ") ? "hex " : "";
   return contains(bytes.toString(), wanted, () => `${label}${payloadOf(bytes, Infinity)?.data}`);

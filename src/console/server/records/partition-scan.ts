@@ -168,9 +168,8 @@ export class PartitionScan {
   /** Adds a response to the backward window. Accepts the window if it is complete, and sizes the next by its bytes. */
   #extendWindow(fetched: readonly Batch[], fetchOffset: number, reachedOffset: number): void {
     const endOffset = this.#fetchedOffset;
-    const batches = this.#window
-      .splice(0)
-      .concat(fetched.filter((each) => each.baseOffset < endOffset));
+    const unread = fetched.filter(({ baseOffset }) => baseOffset < endOffset);
+    const batches = [...this.#window.splice(0), ...unread];
     // The whole first batch counts, so that no later window fetches and decodes it again.
     const firstOffset = Math.min(fetchOffset, batches[0]?.baseOffset ?? Infinity);
     const sizeBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0);

@@ -21,8 +21,7 @@ export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenari
         class="inline-form"
         onSubmit={(event) => {
           event.preventDefault();
-          const form = new FormData(event.currentTarget);
-          action.run(() => start(form));
+          action.run(() => start(new FormData(event.currentTarget)));
         }}
       >
         <Select label="Name" name="name" choices={NAMES} />
