@@ -28,7 +28,7 @@ export function abortable(
   signal: AbortSignal,
 ): TargetSession {
   const check = (): void => {
-    // No step treats this code as an outcome from which it can go on.
+    // Steps catch some errors and go on, but they all rethrow CLOSED.
     if (signal.aborted)
       throw new ClusterError("CLOSED", session.hasBegun ? CANCELLED : CANCELLED_UNUSED);
   };

@@ -41,7 +41,7 @@ export interface Tail {
   readonly positions: string;
 }
 
-/** Texts that a record must all contain, ignoring case: as UTF-8, or as the table shows it, such as in hex. */
+/** A record matches if it contains each text that is not empty, ignoring case: as UTF-8, or as the table shows it, such as in hex. */
 export interface RecordFilter {
   readonly key?: string | undefined;
   /** Searched in the headers, written as `name=value, name=value`. */
@@ -102,7 +102,7 @@ export interface TopicRecord {
 /** The end of a producer's transaction in one partition. */
 export interface Marker extends Pick<TopicRecord, "partition" | "offset" | "producerId"> {
   readonly outcome: "committed" | "aborted";
-  /** That of its page. An earlier record may have another marker, which the page does not list. */
+  /** The last stable offset when the marker was read. It decides no record below that, whose own marker is not listed. */
   readonly lastStableOffset: number;
 }
 

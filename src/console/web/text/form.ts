@@ -32,7 +32,7 @@ export function pairsOf(form: FormData, name: string): [name: string, value: str
   return exactPairsOf(form, name).map(([key, value]) => [key.trim(), value.trim()]);
 }
 
-/** Parses lines of the form `name=value`. Throws as the server does if a line has no name. */
+/** Parses lines of the form `name=value`. If a line has no name, throws in the form of a server's error, so that `ErrorNotice` names the field. */
 export function exactPairsOf(form: FormData, name: string): [name: string, value: string][] {
   const lines = textOf(form, name).split(/\r?\n/);
   return lines

@@ -34,7 +34,7 @@ const FIELDS = [
 ] as const;
 
 const FINDING_COLUMNS: readonly Column<Finding>[] = [
-  // A record is lost by its fault, which may come long after its write.
+  // The time of a loss is that of its fault, which may come long after the write.
   { title: "Time", cell: ({ fault, endMs }) => formatTime(Math.max(fault?.startMs ?? 0, endMs)) },
   { title: "Finding", layout: "prose", cell: ({ message }) => printable(message) },
   { title: "Offsets", layout: "clipped", cell: ({ offsets }) => formatOffsets(offsets) || UNKNOWN },

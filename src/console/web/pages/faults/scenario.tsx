@@ -30,7 +30,7 @@ export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenari
         <div class="row">
           <button
             aria-disabled={action.isRunning}
-            // A scenario has started before the second click of a double click.
+            // Ignores the second click of a double click, which would start a second scenario.
             onClick={(event) => event.detail > 1 && event.preventDefault()}
           >
             Run
@@ -62,7 +62,7 @@ async function start(form: FormData): Promise<void> {
   const name = choiceOf(form, "name", NAMES) ?? "lost-ack";
   const topic = optionalTextOf(form, "topic")?.trim();
   const group = optionalTextOf(form, "group");
-  // The control API would wait for them, because a test may start its application later.
+  // These reads reject an unknown topic or group. `startScenario` accepts one, because a test may create it later.
   if (topic !== undefined) await call("partitions", { topic, limit: 0 });
   if (group !== undefined) await call("groupPartitions", { group, limit: 0 });
   await control("startScenario", { name, topic, group });
