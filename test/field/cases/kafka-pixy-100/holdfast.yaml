@@ -1,0 +1,5 @@
+command: [software/bin/python, app.py]
+topic: [in:3]
+feed: topic:in
+expect: file:service.log
+dependency: [SERVICE_URL]
