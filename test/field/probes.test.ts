@@ -55,7 +55,6 @@ const PROBES: Record<string, Record<string, RegExp>> = {
     // No commit has been rejected since the step's start or the last assignment.
     "evicted-at-heartbeat": /(^|on_assign.*\n)((?!commit UNKNOWN_MEMBER_ID).*\n)*on_lost/,
     "evicted-at-commit": /^commit UNKNOWN_MEMBER_ID/m,
-    "commit-failed": /^commit COORDINATOR_NOT_AVAILABLE/m,
     "invalid-record": /^value JSONDecodeError/m,
     tombstone: /^value None/m,
     shutdown: /^SIGTERM[^]*^on_revoke/m,

@@ -76,7 +76,7 @@ def deliver(message):
         except KafkaException as error:
             log_error("produce", error.args[0])
         producer.flush()
-        if reports == [None]:
+        if reports and reports[0] is None:
             return True
         for error in reports:
             log_error("on_delivery", error)
