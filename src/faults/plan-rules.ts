@@ -68,9 +68,10 @@ function stateProblemOf(step: ScenarioStep): string | null {
   const state = COMBINATIONS.get(scenario)?.state;
   if ((durationMs ?? errorPath) !== undefined && state === undefined)
     return `${scenario} is not a state with a fault. Remove "${errorPath ? "errorPath" : "durationMs"}".`;
-  return inputCount === undefined || state === STATES.backlogged
-    ? null
-    : `${scenario} has no backlog. Remove "inputCount".`;
+  if (inputCount === undefined || ["group-events", "partition-return"].includes(scenario))
+    return null;
+  if (state !== STATES.backlogged) return `${scenario} has no backlog. Remove "inputCount".`;
+  return inputCount > 0 ? null : `The backlog of ${scenario} needs an "inputCount" of at least 1.`;
 }
 
 function dependencyProblemOf({ fault, repeatMs, sameInput }: DependencyStep): string | null {

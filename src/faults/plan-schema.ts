@@ -104,7 +104,7 @@ const MAX_INPUT_COUNT = 1_000_000;
 const scenarioStep: z.ZodType<ScenarioStep> = input({
   scenario: name.transform(reportedNameOf),
   durationMs: count.optional(),
-  inputCount: z.int32().min(1).max(MAX_INPUT_COUNT).optional(),
+  inputCount: z.int32().min(0).max(MAX_INPUT_COUNT).optional(),
   errorPath: z
     .array(
       z.union(

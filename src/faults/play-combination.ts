@@ -155,8 +155,6 @@ function stepRunOf(
     crashApplicationAt: (port, whileFrozen) => lenient.crashApplicationAt(port, whileFrozen),
     freezeApplication: (request) => lenient.freezeApplication(request),
     durationMs,
-    inputCount: step.inputCount,
-    noteStrength: (strength) => context.onStrength?.(strength),
     topic: step.topic,
     canHoldOutput: step.endpoint === undefined ? base.canHoldOutput : filters.length > 0,
     pause: (ms, isOver) => pause(context, ms, isOver),

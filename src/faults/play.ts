@@ -16,13 +16,13 @@ import { partitionOf } from "./steps/steps.ts";
 import type { StepContext } from "./step-context.ts";
 import { type HeldRequest, type SessionSteps, TRIGGER_APIS } from "./model/fault-target.ts";
 import { expectWriteError } from "./write-error.ts";
-import type { Scenario, ScenarioAim, ScenarioRun } from "./model/types.ts";
+import type { Scenario, ScenarioAim, ScenarioRun, Strength } from "./model/types.ts";
 
 /** Beyond the common time limit of 30 seconds, and the retries of most libraries that count them. */
 export const DEFAULT_OUTAGE_MS = 35_000;
 /** How long the client of a test gets to reach a successor. A run has its recovery timeout, whose default is at least as long. */
 const CLIENT_FAILOVER_MS = 90_000;
-const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0 };
+const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0, sessionMs: 0 };
 
 /** For each step that the session carries out, whether it injects a fault from which the application must recover. */
 const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
@@ -48,7 +48,7 @@ const clock = new SystemClock();
 /** Waits for a request that triggers the scenario, and plays it. Resolves with whether it has logged a step. */
 export async function playScenario(
   scenario: Scenario,
-  aim: ScenarioAim,
+  aim: ScenarioAim & Strength,
   context: StepContext,
 ): Promise<boolean> {
   let hasLogged = false;
@@ -63,7 +63,7 @@ export async function playScenario(
 }
 
 /** Builds the steps of a scenario from the operations of a session. */
-export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioRun {
+export function scenarioRunOf(context: StepContext, aim: ScenarioAim & Strength): ScenarioRun {
   const { topic, group, seed = 1, outageMs = DEFAULT_OUTAGE_MS } = aim;
   const stepTimeoutMs = aim.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   const { session, log } = context;
@@ -73,9 +73,11 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     ...sessionStepsOf(context),
     outageMs,
     log: (sentence) => log(sentence),
-    skip(sentence, playedAs) {
+    inputCount: aim.inputCount,
+    noteStrength: (strength) => context.onStrength?.(strength),
+    skip(sentence, playedAs, strength) {
       log(sentence, true);
-      if (playedAs !== undefined) context.onPlayedAs?.(playedAs);
+      if (playedAs !== undefined) context.onPlayedAs?.(playedAs, strength);
     },
     ...applicationPartsOf(context),
     choose: (bound) => randomBelow(random, bound),
@@ -131,6 +133,14 @@ function applicationPartsOf({ application, beforePhase }: StepContext) {
     canHoldOutput: output !== null && output.topics.length + (dependencies?.list().length ?? 0) > 0,
     inputFetches: () => application?.fetches?.get(feed?.topic ?? ""),
     timeouts: () => application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
+    groups: () => application?.groups?.() ?? [],
+    async queuedInputs(clientPort: number | null) {
+      const instance = clientPort === null ? null : await application?.instanceAt(clientPort);
+      return (await application?.queuedInputs?.(instance?.name)) ?? [];
+    },
+    // The application may be unable to recover while an overlapping fault is in force.
+    waitForRecovery: async () =>
+      beforePhase !== undefined || (await application?.waitForRecovery?.()) !== false,
   };
 }
 

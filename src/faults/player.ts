@@ -17,7 +17,6 @@ import {
   type PlannedNode,
   type PlanStep,
   type ScenarioStep,
-  type Strength,
 } from "./model/plan.ts";
 import { playScenario } from "./play.ts";
 import { crashProgram } from "./program-crash.ts";
@@ -26,7 +25,7 @@ import type { StepContext } from "./step-context.ts";
 import { capabilitiesFor, isApplicationFault } from "./table.ts";
 import { needsOf, stepNameOf } from "./target-limits.ts";
 import type { Target, TriggerApi } from "./model/fault-target.ts";
-import type { ScenarioResult } from "./model/types.ts";
+import type { ScenarioResult, Strength } from "./model/types.ts";
 
 /** How long a scenario waits for a request. Clients commit offsets automatically every 5 seconds. */
 const REQUEST_WAIT_MS = 6_000;
@@ -236,11 +235,11 @@ export class PlanPlayer {
       "the scenario must exist",
     );
     const timeoutMs = step.timeoutMs ?? REQUEST_WAIT_MS;
-    const onPlayedAs = (name: string): void => {
+    const onPlayedAs = (name: string, strength?: Strength): void => {
       const other = must(this.#dependencies.scenarios.get(name), "the scenario must exist");
       const { topic, endpoint, operation, ...unaimed } = step;
       const aim = "state" in other && other.state.isPerOutput && { topic, endpoint, operation };
-      this.substitutes.set(step, { ...unaimed, ...aim, scenario: name });
+      this.substitutes.set(step, { ...unaimed, ...aim, ...strength, scenario: name });
     };
     const onStrength = (strength: Strength): void =>
       void this.withStrength.set(step, { ...step, ...strength });
@@ -251,13 +250,10 @@ export class PlanPlayer {
       apis: (step.process ?? step.endpoint) === undefined ? scenario.apis : [],
       play(context) {
         if (step.process !== undefined) return crashProgram(step.process, context);
+        const own = { ...context, onPlayedAs, onStrength };
         return "state" in scenario
-          ? playCombination(
-              scenario,
-              { ...step, timeoutMs },
-              { ...context, onPlayedAs, onStrength },
-            )
-          : playScenario(scenario, { ...step, timeoutMs }, { ...context, onPlayedAs });
+          ? playCombination(scenario, { ...step, timeoutMs }, own)
+          : playScenario(scenario, { ...step, timeoutMs }, own);
       },
     };
   }

@@ -1,5 +1,6 @@
 import type { ApplicationControl } from "./model/application.ts";
-import type { Phase, Strength } from "./model/plan.ts";
+import type { Phase } from "./model/plan.ts";
+import type { Strength } from "./model/types.ts";
 import type { TargetSession } from "./model/fault-target.ts";
 
 /** The session and the application into which a step of a plan injects its faults, and its log. */
@@ -10,8 +11,8 @@ export interface StepContext {
   /** `isSkipped` is true for the sentence that says why a scenario has nothing to test. */
   readonly log: (sentence: string, isSkipped?: boolean) => void;
   /** Called with the scenario that a replay must play instead of this step. See `ScenarioRun.skip`. */
-  readonly onPlayedAs?: ((scenario: string) => void) | undefined;
-  /** See `StepRun.noteStrength`. */
+  readonly onPlayedAs?: ((scenario: string, strength?: Strength) => void) | undefined;
+  /** See `ScenarioRun.noteStrength`. */
   readonly onStrength?: ((strength: Strength) => void) | undefined;
   /** Awaited just before a phase begins, with the name of the instance that stops or starts. */
   readonly beforePhase?: ((phase: Phase, instance?: string) => Promise<void>) | undefined;

@@ -37,6 +37,7 @@ export type RunFact =
   | RequestEvent
   | WriteHeldEvent
   | DependencyCallEvent
+  | CallOwnerEvent
   | OtherServerEvent
   | PlacesEvent
   | TopicConfigEvent
@@ -139,6 +140,8 @@ export interface WaitEndEvent {
   readonly kind: "wait-end";
   /** Set if it has stopped for another reason, such as an interruption. */
   readonly isCalledOff?: true;
+  /** Set if the same wait follows again, because an instance has returned to its group during this one. */
+  readonly isRepeated?: true;
 }
 
 /** The user has asked the run to end. */
@@ -376,6 +379,13 @@ export interface DependencyCallEvent {
     | "error-after-effect"
     | null;
   readonly effect: CallEffect;
+}
+
+/** The run has found the instance that has made a failed call on a connection. */
+export interface CallOwnerEvent {
+  readonly kind: "call-owner";
+  readonly clientPort: number;
+  readonly process: string;
 }
 
 /** The application has been seen, for the first time, connected to a server that is neither a broker nor a relay. */

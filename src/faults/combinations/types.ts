@@ -1,7 +1,7 @@
 // A step is a state, a fault and a duration. States and faults know each other only through the types in this file.
 import type { DependencyProtocol } from "../model/dependency.ts";
 import type { Capability } from "../model/faults.ts";
-import type { DependencyFault, Strength } from "../model/plan.ts";
+import type { DependencyFault } from "../model/plan.ts";
 import type { HeldRequest, LastingFault, TriggerApi } from "../model/fault-target.ts";
 import type { Hold, Scenario, ScenarioRun, Situation } from "../model/types.ts";
 
@@ -103,10 +103,6 @@ export interface RestartHooks {
 export interface StepRun extends ScenarioRun {
   /** How long the fault lasts, or the state in which it comes, in milliseconds. */
   readonly durationMs: number;
-  /** The size of the backlog, if the step states it. */
-  readonly inputCount: number | undefined;
-  /** Records a strength that follows from the application so far. A later run that has seen less of it can then be as strong. */
-  noteStrength(strength: Strength): void;
   /** The topic that is the step's output, if it names one. */
   readonly topic: string | undefined;
   /** Resolves after `durationMs`, or as soon as `isOver` returns true or the run is ending. Requests that are held stay so. */

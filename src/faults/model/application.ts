@@ -2,7 +2,7 @@
 import type { InputVariant } from "../../timeline/run-events.ts";
 import type { DependencyControl } from "./dependency.ts";
 import type { CallSummary, FetchSummary, WriteSummary } from "./traffic-summary.ts";
-import type { HeldRequest } from "./fault-target.ts";
+import type { HeldRequest, TriggerApi } from "./fault-target.ts";
 
 /** The application, as the target of faults. */
 export interface ApplicationControl {
@@ -32,6 +32,10 @@ export interface ApplicationControl {
   unblock?: (() => Promise<readonly ("skipped" | "given-up")[]>) | undefined;
   /** `StepRun.waitWhileIdle` documents it. */
   waitWhileIdle?: (() => Promise<void>) | undefined;
+  /** `ScenarioRun` documents these three. */
+  waitForRecovery?: (() => Promise<boolean>) | undefined;
+  queuedInputs?: ((instance: string | undefined) => Promise<readonly string[]>) | undefined;
+  groups?: (() => readonly ActiveGroup[]) | undefined;
   /** Its calls so far, by the name of the dependency. */
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
   /** Its writes so far, by the name of the instance. */
@@ -54,6 +58,15 @@ export interface ApplicationTimeouts {
    * never less than the default one: a user who wants failures sooner must not get weaker faults.
    */
   readonly stepMs: number;
+  /** The shortest session timeout that a member of a group has announced, or 0. */
+  readonly sessionMs: number;
+}
+
+/** A consumer group of which a running instance is a member. */
+export interface ActiveGroup {
+  readonly name: string;
+  /** The APIs with which its members commit in their own name. */
+  readonly commitApis: readonly TriggerApi[];
 }
 
 /** The relay in front of the run's schema registry, as the target of faults. */
@@ -91,7 +104,7 @@ export interface FeedControl {
    */
   pileUp(count: number, maxWorkMs: number, exactCount?: number): Promise<readonly number[]>;
   /** Sends `count` inputs for each partition at once, or as many as the application is known to handle in `maxWorkMs`. */
-  sendBurst(count: number, maxWorkMs: number): Promise<unknown>;
+  sendBurst(count: number, maxWorkMs: number): Promise<readonly unknown[]>;
   /** Returns the number of partitions that get input. A feed that writes to no topic has one. */
   partitionCount(): number;
   /** Sends a last input to each partition, in a transaction if the feed writes to a topic. Resolves like `send`. */

@@ -31,7 +31,10 @@ export interface ScenarioStep extends ScenarioAim {
   readonly scenario: string;
   /** How long the fault of a `STATE/FAULT` step lasts, or the state in which it comes. Default: the step's own. */
   readonly durationMs?: number | undefined;
-  /** The size of the backlog in the state `backlogged`. Default: up to 1,000, as the application's speed allows. */
+  /**
+   * The size of the backlog in the state `backlogged`, or of each burst in `group-events` and `partition-return`, which need
+   * no queue if it is 0. Default: up to 1,000, as the application's speed allows.
+   */
   readonly inputCount?: number | undefined;
   /** The writes that fail too during such a step, because the application makes them only when its output fails. */
   readonly errorPath?: readonly Write[] | undefined;
@@ -44,9 +47,6 @@ export interface ScenarioStep extends ScenarioAim {
   /** The time without faults after the step. Without a pause, no request slips through before the next step. */
   readonly pauseMs?: number | undefined;
 }
-
-/** The properties of a step that a run derives from the application's speed, unless the step states them. */
-export type Strength = Pick<ScenarioStep, "durationMs" | "inputCount">;
 
 /** A kind of write: to a topic, or to a dependency with one HTTP method or first keyword of SQL. */
 export type Write =

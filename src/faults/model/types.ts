@@ -1,5 +1,5 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import type { ApplicationTimeouts, FeedControl, OutputView } from "./application.ts";
+import type { ActiveGroup, ApplicationTimeouts, FeedControl, OutputView } from "./application.ts";
 import type { DependencyControl } from "./dependency.ts";
 import type { Capability } from "./faults.ts";
 import type {
@@ -114,6 +114,19 @@ export interface ScenarioRun extends SessionSteps {
   readonly soleBootstrapNode: number | undefined;
   /** How long an outage lasts, in milliseconds. */
   readonly outageMs: number;
+  /** The size of the backlog or the queue, if the step states it. */
+  readonly inputCount: number | undefined;
+  /** Records a strength that follows from the application so far. A later run that has seen less of it can then be as strong. */
+  noteStrength(strength: Strength): void;
+  /** Returns the application's consumer groups, as far as the run can tell its instances apart. */
+  groups(): readonly ActiveGroup[];
+  /**
+   * Resolves with the partitions, as `TOPIC-PARTITION`, of which the owner of a connection, or with null any instance, has
+   * fetched records by now that a later read of the sinks still lacks.
+   */
+  queuedInputs(clientPort: number | null): Promise<readonly string[]>;
+  /** Waits as the run does between two steps. Resolves with false if the application has stalled or lost input. */
+  waitForRecovery(): Promise<boolean>;
   /** Returns a summary of the application's fetches from the feed's topic, if it has sent any. */
   inputFetches(): FetchSummary | undefined;
   /** Returns the time limits of the application. */
@@ -124,7 +137,7 @@ export interface ScenarioRun extends SessionSteps {
    * Logs why the scenario has nothing to test here, such as a partition with one replica. That is not a miss. If it has
    * disturbed the application all the same, `playedAs` names the scenario that does as much, so that a replay repeats the harm.
    */
-  skip(sentence: string, playedAs?: string): void;
+  skip(sentence: string, playedAs?: string, strength?: Strength): void;
   /** Returns an integer in [0, bound) that the seed determines. */
   choose(bound: number): number;
   /** Returns the time since the scenario began to wait for its first request, in milliseconds. */
@@ -189,6 +202,12 @@ export interface ScenarioRun extends SessionSteps {
    * If the wait runs out, a run reports a stall or a doubt, and in a test this rejects with TIMEOUT.
    */
   waitForClientFailover(request: HeldRequest): Promise<void>;
+}
+
+/** The properties of a `ScenarioStep` that a run derives from the application's speed, unless the step states them. */
+export interface Strength {
+  readonly durationMs?: number | undefined;
+  readonly inputCount?: number | undefined;
 }
 
 /** Requests or calls that wait, without any effect, while all others proceed. */

@@ -1,8 +1,6 @@
 // Scenarios that disturb consumer groups and coordinators.
-import { ClusterError } from "../../client/errors.ts";
 import {
   crashAndDiscard,
-  holdAllOutput,
   holdOutput,
   NO_OUTPUT_HELD,
   OUTPUT_WAIT_MS,
@@ -14,7 +12,7 @@ import {
   COMMITS,
   crashCoordinator,
   describeCommit,
-  forServices,
+  HEARTBEAT_MS,
   HEARTBEATS,
   isPipeline,
   partitionOf,
@@ -31,16 +29,8 @@ const REBALANCE_COUNT = 2;
  * queues up behind it, and always if the application sends it or commits between its records, as with KafkaJS.
  */
 const REVOCATIONS = [revokeAtHeartbeat, revokeAtHeartbeat, revokeBehindOutput];
-/** The interval of most clients' heartbeats. No client's default is more than twice as long. */
-const HEARTBEAT_MS = 3_000;
 /** A member commits as soon as it loses its partitions, so this need only cover the reads of the offsets and the sinks. */
 const REVOCATION_HOLD_MS = 3_000;
-/** The min time for which records queue up, however frequent the heartbeats are. */
-const QUEUE_MS = 500;
-/** A member learns of a rebalance within 5 seconds, by default. One that waits for its output does so only after the hold. */
-const QUEUE_HOLD_MS = 6_000;
-/** The inputs for each partition that make a queue even if no output can be held, and the max time that they may take. */
-const QUEUE_BURST = { count: 50, maxWorkMs: HEARTBEAT_MS };
 const LOADING_MS = 1_500;
 
 type Revocation = [hasHeld: boolean, state: Awaited<ReturnType<typeof rebalance>>];
@@ -101,36 +91,6 @@ export const REVOCATION: Scenario = {
   },
 };
 
-export const PARTITION_RETURN: Scenario = {
-  description:
-    "While records queue up in the application, partitions go to a new member of its group, which leaves without processing them.",
-  estimatedMs: 8_000,
-  stage: "restarting",
-  apis: HEARTBEATS,
-  needs: ["admin", "application"],
-  isDefault: forServices,
-  appliesTo: forServices,
-  async play(run) {
-    // The heartbeat proceeds before the new member joins, so the queue grows until the next one brings the news.
-    await run.allowTraffic();
-    const { groups } = await run.overview();
-    const borrowFromAll = async () => {
-      await run.wait(QUEUE_MS);
-      return Promise.all(groups.map((group) => borrow(run, group)));
-    };
-    const [outcomes] = await Promise.all([
-      holdAllOutput(run, QUEUE_HOLD_MS, borrowFromAll),
-      run.feed?.sendBurst(QUEUE_BURST.count, QUEUE_BURST.maxWorkMs),
-    ]);
-    const hasMoved = outcomes.some(({ kind }) => kind === "moved");
-    if (!hasMoved && (await run.isCancelled())) return;
-    for (const { kind, sentence } of outcomes) {
-      if (hasMoved) run.log(sentence);
-      else run.skip(sentence, kind === "rebalanced" ? "steady/rebalance" : undefined);
-    }
-  },
-};
-
 export const COORDINATOR_LOADING: Scenario = {
   description:
     "The group coordinator moves during an offset commit, and its successor is slow to load the offsets.",
@@ -146,24 +106,6 @@ export const TRANSACTION_COORDINATOR_LOADING: Scenario = {
     "The transaction coordinator moves at the end of a transaction, and its successor is slow to load the transactions.",
   apis: ["EndTxn"],
 };
-
-/** Lets a new member take partitions of a group and leave, and says what has become of that. */
-async function borrow(
-  run: ScenarioRun,
-  group: string,
-): Promise<{ kind: "moved" | "rebalanced" | "untouched"; sentence: string }> {
-  const member = `A new member of group ${JSON.stringify(group)}`;
-  try {
-    const partitions = await run.borrowPartitions(group);
-    return partitions.length > 0
-      ? { kind: "moved", sentence: `${member} got ${partitions.join(", ")}, and left.` }
-      : { kind: "rebalanced", sentence: `${member} got no partition.` };
-  } catch (error) {
-    // The application's consumers may leave or hang at any time. That is not a failure of the cluster.
-    if (!(error instanceof ClusterError) || error.code === "CLOSED") throw error;
-    return { kind: error.code === "TIMEOUT" ? "rebalanced" : "untouched", sentence: error.message };
-  }
-}
 
 /** Makes the group rebalance, and holds the output from just before a member learns of it. */
 async function revokeAtHeartbeat(run: ScenarioRun, group: string): Promise<Revocation> {

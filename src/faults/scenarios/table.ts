@@ -5,6 +5,7 @@ import * as brokers from "./brokers.ts";
 import * as changes from "./changes.ts";
 import * as errors from "./errors.ts";
 import * as expiry from "./expiry.ts";
+import * as groupEvents from "./group-events.ts";
 import * as groups from "./groups.ts";
 import * as inputFlow from "./input-flow.ts";
 import * as irregular from "./irregular-input.ts";
@@ -61,7 +62,8 @@ export const SCENARIOS = {
   "aborted-transaction": errors.ABORTED_TRANSACTION,
   "record-too-large": errors.RECORD_TOO_LARGE,
   revocation: groups.REVOCATION,
-  "partition-return": groups.PARTITION_RETURN,
+  "group-events": groupEvents.GROUP_EVENTS,
+  "partition-return": groupEvents.PARTITION_RETURN,
   "application-crash-before-commit": application.APPLICATION_CRASH_BEFORE_COMMIT,
   "application-crash-after-early-commit": application.APPLICATION_CRASH_AFTER_EARLY_COMMIT,
   "aborted-input": inputFlow.ABORTED_INPUT,
@@ -78,6 +80,7 @@ export const RUN_ONLY_NAMES = [
   "recreated-topic",
   "record-too-large",
   "revocation",
+  "group-events",
   "partition-return",
   "application-crash-after-early-commit",
   "aborted-input",

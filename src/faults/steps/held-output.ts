@@ -38,40 +38,6 @@ export async function holdOutput(
   return write ?? holdCalls(run, filters, timeoutMs);
 }
 
-/**
- * Holds the writes to a sink and the calls for every input, so that records queue up on each input partition. The hold
- * ends with `action`, or after `maxMs`, because the action may wait for an application that waits for its output.
- */
-export async function holdAllOutput<T>(
-  run: ScenarioRun,
-  maxMs: number,
-  action: () => Promise<T>,
-): Promise<T> {
-  const { output, dependencies } = run;
-  if (output === null) return action();
-  const [topic] = output.topics;
-  const calls = dependencies?.add({ input: "any", fault: STALL });
-  const writes: Hold[] = [];
-  const endMs = run.elapsedMs() + maxMs;
-  let isOver = false;
-  const hold = async (): Promise<void> => {
-    try {
-      while (!isOver && run.elapsedMs() < endMs && !(await run.isCancelled())) {
-        const write = await (topic ? run.next(WRITES, POLL_MS, { topic }) : run.wait(POLL_MS));
-        if (!write) continue;
-        // The requests of the group would wait behind a write on their own connection.
-        if (output.carriesCommits(write.clientPort)) await run.release(write);
-        else writes.push(await run.keepHeld(write));
-      }
-    } finally {
-      calls?.end("release");
-      await Promise.all([run.allowTraffic(), ...writes.map((each) => each.end("release"))]);
-    }
-  };
-  const [result] = await Promise.all([action().finally(() => (isOver = true)), hold()]);
-  return result;
-}
-
 /** Returns `Hold.describe` for a subject such as "the writes to invoices-1". */
 export function describing(subject: string): Hold["describe"] {
   return (ending: HoldEnding) =>

@@ -22,6 +22,8 @@ export const WRITE_WAIT_MS = 1_000;
 export const WITHHOLD = { action: "delay-response", delayMs: 5_000 } as const;
 /** Keeps a request from taking effect, without a sign that would make its client send it again. */
 export const DISCARD = { action: "blackhole" } as const;
+/** The interval of most clients' heartbeats. No client's default is more than twice as long. */
+export const HEARTBEAT_MS = 3_000;
 export const HEARTBEATS: readonly TriggerApi[] = ["Heartbeat", "ConsumerGroupHeartbeat"];
 
 /** Returns a request's partition as `TOPIC-PARTITION`. */

@@ -58,7 +58,9 @@ describe.concurrent("a fault in a state", () => {
       recoveryTimeoutMs: 10_000,
     });
     expect(report).toMatchObject({ doubts: [], coverage: { hit: ["partition-return"] } });
-    expect(report.run.scenarios[0]?.steps).toEqual([textWith(/got orders-\d, and left/)]);
+    expect(report.run.scenarios[0]?.steps).toEqual(
+      expect.arrayContaining([textWith(/got orders-\d, and left/), textWith(/were queued/)]),
+    );
     expect(kindsOf(report).filter((kind) => kind !== "duplicated")).toEqual(kinds);
   });
 

@@ -239,6 +239,10 @@ export class Deliveries implements InputFacts {
     return this.#probes?.has(input, this.partitionOf(input)) === true;
   }
 
+  hasDelivered(partition: number): boolean {
+    return this.#newestByPartition.has(partition);
+  }
+
   /** Whether a later input of the same partition has arrived. */
   isOvertaken(input: number): boolean {
     return input < (this.#newestByPartition.get(this.partitionOf(input)) ?? -1);

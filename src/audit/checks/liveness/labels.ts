@@ -100,9 +100,15 @@ export function stallOfInputs(
 }
 
 /** Describes a stall in which no input is known to wait. */
-export function stallWithoutInput(work: Work, silence: Silence, pending: Stall["pending"]): Stall {
-  const { process } = stallOfInputs(work, silence, [], null);
-  return { ...silence, process, lastRequest: null, pending, count: 0, topic: null, group: null };
+export function stallWithoutInput(
+  work: Work,
+  silence: Silence,
+  pending: Stall["pending"],
+  process = stallOfInputs(work, silence, [], null).process,
+): Stall {
+  const { lastError } = work.traffic.processes.get(process) ?? {};
+  const nothing = { lastRequest: null, count: 0, topic: null, group: null };
+  return { ...silence, ...nothing, process, pending, lastError };
 }
 
 /** Describes the lag of a group as a stall of the member that keeps failing, or else of its first member. */
@@ -123,10 +129,11 @@ export function stallOfGroup({ traffic }: Work, silence: Silence, group: string)
 
 export function stallOfWrite(
   silence: Silence,
-  { name: process, lastWrite: lastRequest }: ProcessTraffic,
+  { name: process, lastWrite: lastRequest, lastError }: ProcessTraffic,
 ): Stall {
   const topic = lastRequest?.topics[0]?.topic ?? null;
-  return { ...silence, process, lastRequest, pending: "write", count: 1, topic, group: null };
+  const write = { pending: "write", count: 1, topic, group: null } as const;
+  return { ...silence, ...write, process, lastRequest, lastError };
 }
 
 /**
@@ -137,12 +144,17 @@ function suspectOf(
   processes: readonly ProcessTraffic[],
   fallback: ProcessTraffic | undefined,
   { lastProgressMs }: Silence,
-): Pick<Stall, "process" | "lastRequest" | "failureCount"> {
+): Pick<Stall, "process" | "lastRequest" | "failureCount" | "lastError"> {
   const [failing] = processes
-    .flatMap(({ name, failures }) => Array.from(failures.values(), (each) => ({ name, ...each })))
+    .flatMap((process) => Array.from(process.failures.values(), (each) => ({ process, ...each })))
     .filter(({ request, count }) => count > 1 && request.timestampMs > lastProgressMs)
     .sort((a, b) => b.count - a.count);
-  if (failing !== undefined)
-    return { process: failing.name, lastRequest: failing.request, failureCount: failing.count };
-  return { process: fallback?.name ?? UNKNOWN_PROCESS, lastRequest: fallback?.lastRequest ?? null };
+  const {
+    name: process = UNKNOWN_PROCESS,
+    lastRequest = null,
+    lastError,
+  } = failing?.process ?? fallback ?? {};
+  return failing === undefined
+    ? { process, lastRequest, lastError }
+    : { process, lastRequest: failing.request, failureCount: failing.count, lastError };
 }

@@ -10,6 +10,7 @@ import { Completion } from "./completion.ts";
 import { SuccessorGoal } from "./failover-goal.ts";
 import { findBlindSpot, stallOfGroup, stallOfInputs, stallWithoutInput } from "./labels.ts";
 import { type GoalName, ExpiredWaits } from "./expired-waits.ts";
+import type { Memberships } from "./memberships.ts";
 import { Places } from "./places.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
 import { RestartLoop } from "./restart-loop.ts";
@@ -193,6 +194,16 @@ export class Liveness {
 
   get deliveries(): Deliveries {
     return this.#work.deliveries;
+  }
+
+  get memberships(): Memberships {
+    return this.#work.memberships;
+  }
+
+  /** Whether a partition has had input, of which none has ever arrived. */
+  get hasSilentPartition(): boolean {
+    const { isFed, partitions, deliveries } = this.#work;
+    return isFed && [...partitions].some((partition) => !deliveries.hasDelivered(partition));
   }
 
   get aggregate(): Aggregate {

@@ -34,6 +34,24 @@ export class Memberships {
   readonly #sizes = new Map<string, { readonly current: number; readonly max: number }>();
 
   /**
+   * The instances that have yet to act on a change in their group: one that was evicted must join again, and the others must
+   * learn that an instance has joined. Until then, the partitions do not have their lasting owners.
+   */
+  readonly #unsettled = new Set<string>();
+  /** When an instance last acted on such a change. */
+  #settledMs = -Infinity;
+
+  /** The time since which each partition has had its lasting owner, or Infinity if one may not have it yet. */
+  get settledMs(): number {
+    return this.#unsettled.size > 0 ? Infinity : this.#settledMs;
+  }
+
+  /** The groups of which a running instance is a member. */
+  get groups(): string[] {
+    return [...this.#sizes].flatMap(([group, { current }]) => (current > 0 ? group : []));
+  }
+
+  /**
    * The running instances that have dropped out of a group that is still active and is smaller than it once was. If the
    * group has its full size, a standby has replaced the instance. An instance that is still in any other group is no
    * dropout: it may have handed its work over on purpose, as a Connect worker does with a task.
@@ -63,6 +81,7 @@ export class Memberships {
   #readRequest({ process, request }: RequestEvent): void {
     const { api, errors, timestampMs: seenMs } = request;
     const isOut = endsMembership(request);
+    this.#noteEviction(process, request);
     if (!isOut && !(MEMBERSHIP_APIS.has(api) && errors?.length === 0)) return;
     // Ignore the requests of a process that has exited. The run may read them from a broker's request log only after the
     // exit.
@@ -70,6 +89,11 @@ export class Memberships {
     if (api === "JoinGroup") this.#readJoin(process, request);
     const endMs = seenMs + (isOut ? 0 : (this.#sessionsMs.get(process) ?? DEFAULT_SESSION_MS));
     for (const group of request.groups) this.#note({ process, group, seenMs, endMs });
+  }
+
+  #noteEviction(process: string, { errors, groups }: RequestEvent["request"]): void {
+    if (errors?.includes("UNKNOWN_MEMBER_ID") && this.#startsMs.has(process))
+      for (const group of groups) this.#unsettled.add(keyOf({ process, group }));
   }
 
   #readJoin(process: string, { groups, timestampMs, sender }: RequestEvent["request"]): void {
@@ -82,10 +106,22 @@ export class Memberships {
   #note(membership: Membership): void {
     const { process, group, seenMs } = membership;
     const groups = this.#all.get(process) ?? new Map<string, Membership>();
-    if (seenMs < (groups.get(group)?.seenMs ?? 0)) return;
+    const previous = groups.get(group);
+    if (seenMs < (previous?.seenMs ?? 0)) return;
+    this.#noteChange(membership, previous);
     this.#all.set(process, groups.set(group, membership));
     const current = this.#inGroup(group).filter((each) => this.#endOf(each) > seenMs).length;
     this.#sizes.set(group, { current, max: Math.max(current, this.#sizes.get(group)?.max ?? 0) });
+  }
+
+  #noteChange(membership: Membership, previous: Membership | undefined): void {
+    const { process, group, seenMs, endMs } = membership;
+    const isMember = endMs > seenMs;
+    if ((isMember || !this.#startsMs.has(process)) && this.#unsettled.delete(keyOf(membership)))
+      this.#settledMs = seenMs;
+    if (!isMember || (previous !== undefined && this.#endOf(previous) > seenMs)) return;
+    for (const other of this.#inGroup(group))
+      if (other.process !== process && other.endMs > seenMs) this.#unsettled.add(keyOf(other));
   }
 
   #inGroup(group: string): Membership[] {
@@ -109,6 +145,10 @@ export function endsMembership(request: RequestEvent["request"]): boolean {
   const { api, sender } = request;
   if (api !== "ConsumerGroupHeartbeat") return api === "LeaveGroup";
   return sender.isLeaving === true || losesAssignment(request);
+}
+
+function keyOf({ process, group }: Pick<Membership, "process" | "group">): string {
+  return JSON.stringify([process, group]);
 }
 
 function isMemberAfter({ seenMs, endMs }: Membership, timeMs: number): boolean {

@@ -91,8 +91,7 @@ export class RecoveryGoal implements Goal {
   #labelPartial(silence: Silence): WaitStatus {
     const work = this.#work;
     const stalls = work.memberships.dropouts.map(({ process, group }) => ({
-      ...stallWithoutInput(work, silence, "membership"),
-      process,
+      ...stallWithoutInput(work, silence, "membership", process),
       group,
     }));
     if (stalls.length > 0) return { state: "stalled", stalls };

@@ -3,7 +3,7 @@ import type { FetchSummary, Interval } from "../../../faults/model/traffic-summa
 import type { TopicFilter } from "../../../faults/model/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { GroupLagEvent, RunEvent, TopicConfigEvent } from "../../../timeline/run-events.ts";
-import { Calls } from "./calls.ts";
+import { type Call, type CallName, Calls, hasFailed, nameOf } from "./calls.ts";
 import { Occurrences } from "../common/occurrences.ts";
 import { Programs } from "./programs.ts";
 import { WorkClock } from "../common/work-clock.ts";
@@ -18,6 +18,8 @@ export const MEMBER_APIS: ReadonlySet<string> = new Set([
   "ConsumerGroupHeartbeat",
 ]);
 const COMMIT_APIS: ReadonlySet<string> = new Set(["OffsetCommit", "TxnOffsetCommit"]);
+/** The errors that are a regular part of joining a group, or of opening a connection. */
+const HANDSHAKE_ERRORS: readonly string[] = ["MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION"];
 
 /** The requests of one instance of the application, across its restarts. */
 export interface ProcessTraffic {
@@ -31,6 +33,26 @@ export interface ProcessTraffic {
   readonly failures: Map<string, { readonly request: RequestLogEntry; readonly count: number }>;
   /** Its first Fetch request since it was restarted or has joined its group again, or Infinity if it has sent none. */
   assignedMs: number;
+  /** The last error that a broker or a dependency has given its current process. */
+  lastError: LastError | undefined;
+}
+
+/** An error in the response to a Kafka request or to a call. */
+export interface LastError {
+  readonly timeMs: number;
+  /** Kafka's name of the error, an HTTP status or an SQLSTATE. Null for a call that got no response. */
+  readonly error: string | null;
+  readonly api?: string;
+  readonly call?: CallName;
+}
+
+/** The last Fetch request for a partition that has succeeded. */
+export interface ServedFetch {
+  readonly topic: string;
+  readonly partition: number;
+  readonly process: string;
+  /** When it arrived, or when a step released it. */
+  readonly timeMs: number;
 }
 
 /** The requests of one consumer group. */
@@ -41,6 +63,8 @@ export interface GroupTraffic {
   readonly topics: Set<string>;
   readonly processes: Set<ProcessTraffic>;
   readonly firstMs: number;
+  /** The APIs of the requests that have named a member. */
+  readonly memberApis: Set<string>;
 }
 
 /** Learns from a timeline which processes use which APIs, topics and groups. */
@@ -51,6 +75,8 @@ export class ObservedTraffic implements TrafficView {
   readonly firstFetchesMs = new Map<string, number>();
   /** A summary of the Fetch requests for each topic. */
   readonly fetches = new Map<string, FetchSummary>();
+  /** By `TOPIC-PARTITION`. */
+  readonly servedFetches = new Map<string, ServedFetch>();
   /** The configs of the written and fetched topics, as far as they have been read. */
   readonly topicConfigs = new Map<string, TopicConfigEvent["config"]>();
   /** Whether a service has exited by itself with an error. */
@@ -65,6 +91,8 @@ export class ObservedTraffic implements TrafficView {
   readonly #clock = new WorkClock();
   readonly #calls = new Calls(this.#clock);
   readonly #programs = new Programs();
+  /** The last failed call on each connection, until the run has found its owner. */
+  readonly #failedCalls = new Map<number, Call>();
   readonly #apis = new Map<string, Occurrences>();
   /** The number of writes by topic, for those with acks=all and those without. */
   readonly #writtenTopics = new Map<boolean, Map<string, number>>();
@@ -116,13 +144,14 @@ export class ObservedTraffic implements TrafficView {
     this.#clock.read(event);
     this.#calls.read(event);
     this.#programs.read(event);
+    this.#readFailedCall(event);
     if (event.kind === "request") this.#addRequest(event.request, event.process);
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
     else if (event.kind === "run-begin") this.#isService = event.isService;
     else if (event.kind === "crash") this.hasCrashed = true;
     else if (event.kind === "process-start") {
       const process = this.processes.get(event.process);
-      if (process !== undefined) process.assignedMs = Infinity;
+      if (process !== undefined) [process.assignedMs, process.lastError] = [Infinity, undefined];
       process?.failures.clear();
     } else if (event.kind === "write-held") {
       this.#addOccurrence("Produce", event.timeMs);
@@ -157,6 +186,17 @@ export class ObservedTraffic implements TrafficView {
     });
   }
 
+  #readFailedCall(event: RunEvent): void {
+    if (event.kind === "dependency-call" && hasFailed(event))
+      this.#failedCalls.set(event.clientPort, event);
+    if (event.kind !== "call-owner") return;
+    const call = this.#failedCalls.get(event.clientPort);
+    const process = this.processes.get(event.process);
+    this.#failedCalls.delete(event.clientPort);
+    if (call === undefined || process === undefined) return;
+    noteError(process, { timeMs: call.timeMs, error: call.status, call: nameOf(call) });
+  }
+
   get #firstMs(): number {
     return Math.min(...Array.from(this.#apis.values(), ({ firstMs }) => firstMs));
   }
@@ -178,6 +218,7 @@ export class ObservedTraffic implements TrafficView {
       lastRequest: request,
       failures: new Map(),
       assignedMs: -Infinity,
+      lastError: undefined,
     };
     this.processes.set(processName, process);
     // The logs of the nodes are read one after another, so a request may be older than the last one.
@@ -186,6 +227,14 @@ export class ObservedTraffic implements TrafficView {
     if (losesAssignment(request)) process.assignedMs = Infinity;
     if (request.api === "Produce") this.#addWrite(request, process);
     if (request.errors === null) this.#addArrival(request, process);
+    else if (request.api === "Fetch" && request.errors.length === 0)
+      this.#addServedFetch(request, processName);
+  }
+
+  #addServedFetch({ topics, timestampMs: timeMs }: RequestLogEntry, process: string): void {
+    for (const { topic, partitions } of topics)
+      for (const partition of partitions)
+        this.servedFetches.set(`${topic}-${partition}`, { topic, partition, process, timeMs });
   }
 
   #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {
@@ -239,21 +288,30 @@ export class ObservedTraffic implements TrafficView {
       const group = this.groups.get(name) ?? {
         name,
         apis: new Set(),
+        memberApis: new Set(),
         topics: new Set(),
         processes: new Set(),
         firstMs: timestampMs,
       };
       this.groups.set(name, group);
       group.apis.add(api);
+      if (sender.memberId !== undefined) group.memberApis.add(api);
       group.processes.add(process);
       for (const { topic } of topics) group.topics.add(topic);
     }
   }
 }
 
-function noteResponse(request: RequestLogEntry, { failures }: ProcessTraffic): void {
-  const { api, errors } = request;
+function noteError(process: ProcessTraffic, error: LastError): void {
+  if (error.timeMs >= (process.lastError?.timeMs ?? 0)) process.lastError = error;
+}
+
+function noteResponse(request: RequestLogEntry, process: ProcessTraffic): void {
+  const { api, errors, timestampMs: timeMs } = request;
+  const { failures } = process;
   if (errors === null) return;
+  const error = errors.find((each) => !HANDSHAKE_ERRORS.includes(each));
+  if (error !== undefined) noteError(process, { timeMs, error, api });
   if (errors.length === 0) failures.delete(api);
   else failures.set(api, { request, count: (failures.get(api)?.count ?? 0) + 1 });
 }

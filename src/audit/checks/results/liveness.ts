@@ -1,6 +1,7 @@
 // The results of the liveness check. Points in time are in ms since the epoch. An input is identified by its sequence
 // number.
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import type { LastError } from "../processes/process-traffic.ts";
 import type { IrregularVariant } from "../../../timeline/variants.ts";
 
 /**
@@ -63,6 +64,8 @@ export interface Stall extends Silence {
   readonly lastRequest: Pick<RequestLogEntry, "api" | "clientId" | "timestampMs" | "errors"> | null;
   /** If the process keeps getting errors, how many in a row. `lastRequest` is then the last request of that API. */
   readonly failureCount?: number;
+  /** The last error that a broker or a dependency has given the process. */
+  readonly lastError?: LastError | undefined;
 }
 
 /** A reason why it is not known whether the application recovers. */

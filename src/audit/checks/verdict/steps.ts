@@ -1,5 +1,10 @@
 // The time and the result of each step. One function decides a result, during the run without findings and after it with them.
-import type { EarlyEnd, RunEvent, StepEndEvent } from "../../../timeline/run-events.ts";
+import type {
+  EarlyEnd,
+  RunEvent,
+  StepEndEvent,
+  WaitEndEvent,
+} from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";
 import type { CodedFinding, TalliedFinding, Tally } from "../findings/findings.ts";
 import { timesOf } from "./known.ts";
@@ -107,7 +112,7 @@ export class Steps implements EventReader {
       [this.#playing, this.#recovering] = [this.#playing.slice(1), event];
       if (this.#playing.length > 0) this.#end();
     } else if (event.kind === "wait-end") {
-      this.#endWait(event.timeMs);
+      this.#endWait(event);
     } else if (isPrematureEnd(event)) {
       this.#hasRecovered = false;
     } else if (event.kind === "plan-end") {
@@ -167,7 +172,8 @@ export class Steps implements EventReader {
     }));
   }
 
-  #endWait(timeMs: number): void {
+  #endWait({ timeMs, isRepeated }: WaitEndEvent & RunEvent): void {
+    if (isRepeated === true) return;
     const { lastStatus, hasFailed, goalName } = this.#liveness;
     this.#hasRecovered &&= !["stalled", "unknown"].includes(lastStatus.state);
     // Ignore an `idle` wait that was ended early: it may have been waiting only for input that earlier steps had lost.

@@ -1,12 +1,12 @@
 import { describeFlushMs, type FlushConfig } from "../../../base/flush-config.ts";
 import type { CallName } from "../../checks/processes/calls.ts";
-import type { Cause } from "../../checks/results/cause.ts";
+import { type Cause, stallsOf } from "../../checks/results/cause.ts";
 import type { NonDeliveryCause } from "../../checks/results/non-delivery.ts";
 import type { Block } from "../../checks/results/liveness.ts";
 import type { RepetitionCause } from "../../checks/results/repetition.ts";
 import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
-import { describeNonDelivery } from "./non-delivery-text.ts";
+import { describeLastError, describeNonDelivery } from "./non-delivery-text.ts";
 import { describeRepetition } from "./repetition-text.ts";
 import { acksConfig, quote } from "../text/values.ts";
 import { formatList, list, type WordsByCode, wordsOf } from "../text/grammar.ts";
@@ -169,7 +169,8 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
 export function describeCause(cause: Cause): string {
   if ("ending" in cause) return describeNonDelivery(cause);
   if ("between" in cause) return describeRepetition(cause);
-  const text = wordsOf(WORDS, cause);
+  const errors = stallsOf(cause).map(describeLastError);
+  const text = [wordsOf(WORDS, cause), ...errors].join(" ").trim();
   return "acks" in cause && cause.acks === -1
     ? `${text} This loss is the cluster's: no change to the application prevents it.`
     : text;

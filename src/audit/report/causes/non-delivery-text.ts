@@ -5,7 +5,7 @@ import type { Stall } from "../../checks/results/liveness.ts";
 import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
 import { list } from "../text/grammar.ts";
-import { quote } from "../text/values.ts";
+import { formatSeconds, quote } from "../text/values.ts";
 
 type Words<Key extends keyof NonDelivery> = Readonly<
   Record<Extract<NonDelivery[Key], string>, (facts: NonDelivery) => string>
@@ -22,8 +22,8 @@ const PLACES: Words<"lastSeen"> = {
 };
 
 const EVENTS: Words<"event"> = {
-  nothing: ({ ending, markedBy }) =>
-    ending === "exited" || markedBy
+  nothing: ({ ending, markedBy, stalls = [] }) =>
+    ending === "exited" || markedBy || stalls.some(({ lastError }) => lastError !== undefined)
       ? ""
       : "The reason is not known: no failure of theirs was seen.",
   "no-fault": () => "This happens even when no fault is near.",
@@ -102,7 +102,7 @@ export function describeNonDelivery(facts: NonDelivery): string {
     ...(event === "no-fault" ? [end, eventSentence] : [eventSentence, end]),
     facts.isInBacklog === true ? BACKLOG_OR_REBALANCE : "",
     hasFewerOutputs === true ? FEWER_OUTPUTS : "",
-    ...stalls.map(describeLastRequest),
+    ...stalls.flatMap((stall) => [describeLastRequest(stall), describeLastError(stall)]),
   ]
     .filter((sentence) => sentence !== "")
     .join(" ");
@@ -125,6 +125,16 @@ export function describeLastRequest({ process, lastRequest, failureCount }: Stal
   const failure =
     errors === null || errors.length === 0 ? "" : `, which failed with ${list(errors)}`;
   return `The last request of process ${quote(process)} was ${api}${failure}.`;
+}
+
+/** Returns nothing if the last request, which has a sentence of its own, is the one that got the error. */
+export function describeLastError({ lastError, lastRequest, lastProgressMs }: Stall): string {
+  if (lastError === undefined || lastError.timeMs === lastRequest?.timestampMs) return "";
+  const { error, timeMs } = lastError;
+  const result = error === null ? "got no response" : `failed with ${describeError(error)}`;
+  const distance = formatSeconds(Math.abs(timeMs - lastProgressMs));
+  const when = `${distance} ${timeMs < lastProgressMs ? "before the stall" : "into the stall"}`;
+  return `The last error of that process came ${when}: its ${nameOf(lastError)} ${result}.`;
 }
 
 /** The failed request of a stalled process has a sentence of its own. */

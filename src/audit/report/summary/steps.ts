@@ -76,6 +76,7 @@ const SCENARIO_TITLES: Readonly<Record<keyof typeof SCENARIOS, string>> = {
   "aborted-transaction": "A rebalance aborts a transaction",
   "record-too-large": "A write is rejected as too large",
   revocation: "Rebalanced while output is unacknowledged",
+  "group-events": "Rebalances and evictions follow each other",
   "partition-return": "A partition leaves and returns",
   "application-crash-before-commit": "Killed before its commit",
   "application-crash-after-early-commit": "Killed at early commit",

@@ -437,8 +437,14 @@ export class DeliveryTracker {
     this.#dependencies.timeline.append({ kind: "input-error", error, httpStatus });
   }
 
-  #holdRateDuringSteps({ kind }: RunEvent): void {
-    if (kind === "step-begin" || kind === "step-end") this.#feeder?.holdRate(kind === "step-begin");
+  /** A step may also wait for a recovery of its own, which a slow application would never reach at a constant rate. */
+  #holdRateDuringSteps(event: RunEvent): void {
+    if (event.kind === "step-begin") this.#feeder?.holdRate(true);
+    else if (
+      event.kind === "step-end" ||
+      (event.kind === "wait-begin" && event.goal === "recovery")
+    )
+      this.#feeder?.holdRate(false);
   }
 
   #adaptFeed(): void {

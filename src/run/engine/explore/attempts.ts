@@ -48,7 +48,7 @@ export class Attempts implements Strategy {
     if (event.kind === "step-end") attempt.outcomes.push(event.outcome);
     else if (event.kind === "request" && event.request.timestampMs >= attempt.startMs)
       attempt.requests.add(event.request);
-    else if (this.#endsRecovery(event)) attempt.recoveredMs ??= event.timeMs;
+    else if (this.#endsRecovery(event, attempt)) attempt.recoveredMs ??= event.timeMs;
   }
 
   noteSubstitute(step: PlanStep, substitute: PlanStep): void {
@@ -75,11 +75,13 @@ export class Attempts implements Strategy {
     return [this.#current.point];
   }
 
-  #endsRecovery(event: RunEvent): boolean {
+  #endsRecovery(event: RunEvent, { outcomes }: Attempt): boolean {
     // A block ends the trial, so that no later point inherits it. It leaves nothing unknown about its own point.
     if (event.kind === "given-up") return true;
     const { goalName, lastStatus, expiredWaitCount } = this.#liveness;
-    const isLastWait = event.kind === "wait-end" && goalName === this.#lastGoal;
+    // A step may have waits of its own.
+    const isLastWait =
+      event.kind === "wait-end" && goalName === this.#lastGoal && outcomes.length > 0;
     return isLastWait && lastStatus.state === "recovered" && expiredWaitCount === 0;
   }
 }

@@ -13,6 +13,7 @@ import type { RunConfig } from "../config/config.ts";
 import { expectsFirstCommit, type Point, type Strategy } from "../strategies/strategy.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
+import { observationsOf } from "./observations.ts";
 import { StepLog } from "./step-log.ts";
 import type { Finding } from "../../../audit/report/model/types.ts";
 import { failedStepsOf, type StepSpan } from "../config/failed-steps.ts";
@@ -60,17 +61,7 @@ export class FaultPhase {
       ...dependencies,
       application: dependencies.application && {
         ...dependencies.application,
-        calls: dependencies.state.traffic.calls,
-        writes: dependencies.state.traffic.processes,
-        fetches: dependencies.state.traffic.fetches,
-        timeouts() {
-          const { timeoutMs, stepTimeoutMs } = dependencies.recovery.liveness;
-          return { recoveryMs: timeoutMs, stepMs: stepTimeoutMs };
-        },
-        waitWhileIdle: () => dependencies.recovery.waitWhileIdle(this.#stopped.signal),
-        waitUntilServed: (request, downMs) =>
-          dependencies.recovery.waitUntilServed(request, downMs, this.#stopped.signal),
-        unblock: () => dependencies.recovery.unblock(this.#stopped.signal),
+        ...observationsOf(dependencies, this.#stopped.signal),
       },
       scenarios,
       onNext: (names) => {
@@ -189,10 +180,13 @@ export class FaultPhase {
   }
 
   async #playAll(signal: AbortSignal): Promise<void> {
-    const { strategy, state } = this.#dependencies;
+    const { strategy, state, recovery } = this.#dependencies;
     const until = (condition: (nowMs: number) => boolean) => state.until(condition, signal);
     const endMs = (this.#endMs ??= state.nowMs + this.#config.durationMs);
     this.#hasRunOut = false;
+    // A stall that needs no fault must not be blamed on the first step.
+    const isSuspect = !this.isArmed && recovery.liveness.hasSilentPartition;
+    if (isSuspect && !(await this.#waitOrRestart("recovery", signal))) return;
     if (this.#config.catchUp) await this.#warmUp(signal);
     do {
       if (!(await this.#playKnownPoints(signal))) return;

@@ -1,6 +1,8 @@
-import { FEED_CLIENT_ID, type RunFact } from "../../../timeline/run-events.ts";
+import { FEED_CLIENT_ID, type RunEvent, type RunFact } from "../../../timeline/run-events.ts";
 import { addressText } from "../../../base/address.ts";
 import { SystemClock } from "../../../base/clock.ts";
+import { ignore } from "../../../base/ignore.ts";
+import { hasFailed } from "../../../audit/checks/processes/calls.ts";
 import type { ClusterClient } from "../../../client/cluster-client.ts";
 import { groupLag } from "../../../client/group-lag.ts";
 import { sleep } from "../../../client/wait.ts";
@@ -122,6 +124,16 @@ export class Monitor implements LiveState {
   async isBystander(clientPort: number): Promise<boolean> {
     const sender = await this.#senderOf(clientPort, this.nowMs, clock.nowMs());
     return sender === "other" || sender?.isDriver === true;
+  }
+
+  /** Records which instance has made each failed call, so that a stall can name that error. */
+  read(event: RunEvent): void {
+    if (event.kind !== "dependency-call" || !hasFailed(event)) return;
+    const { clientPort } = event;
+    this.#dependencies.application.instanceAt(clientPort).then((instance) => {
+      if (instance !== null && !this.#stopped.signal.aborted)
+        this.append({ kind: "call-owner", clientPort, process: instance.name });
+    }, ignore);
   }
 
   /** Stops polling, and reads the last requests. */

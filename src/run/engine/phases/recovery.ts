@@ -1,5 +1,8 @@
 import { ignore } from "../../../base/ignore.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
 import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
+import { UNKNOWN_PROCESS } from "../../../audit/checks/processes/process-traffic.ts";
+import { partitionsWithQueue } from "../../../audit/checks/trial/queues.ts";
 import type { Block, WaitStatus } from "../../../audit/checks/results/liveness.ts";
 import type { HeldRequest } from "../../../faults/model/fault-target.ts";
 import type { WaitGoal } from "../../../timeline/run-events.ts";
@@ -17,6 +20,8 @@ export interface Operator {
 interface WaitHooks {
   readonly onBegin?: () => void;
   readonly isCalledOff?: () => boolean;
+  /** Returns whether the same wait is to follow, once this one has met its goal. */
+  readonly isRepeated?: () => boolean;
 }
 
 /** Waits for the application for as long as the liveness check says, and records each wait. */
@@ -43,7 +48,10 @@ export class Recovery {
     signal: AbortSignal,
     hooks?: WaitHooks,
   ): Promise<boolean> {
-    const status = await this.#wait({ goal }, signal, hooks);
+    const status =
+      goal === "recovery"
+        ? await this.#waitForOwners(signal)
+        : await this.#wait({ goal }, signal, hooks);
     if (status.state === "blocked") this.#giveUp(status.block);
     if (status.state !== "recovered" && status.state !== "called-off")
       this.#state.append({
@@ -58,6 +66,24 @@ export class Recovery {
     if (!this.liveness.isStalled || signal.aborted) return false;
     await this.#operator.restart();
     return await this.waitFor("recovery", signal);
+  }
+
+  /** Waits between two faults of a step, as between two steps (rule `harm-stays`). Resolves with whether no wait has run out. */
+  async waitWithinStep(signal: AbortSignal): Promise<boolean> {
+    const { liveness } = this;
+    const { expiredWaitCount } = liveness;
+    if ((await this.waitFor("recovery", signal)) && liveness.hasLeftInputBehind)
+      await this.waitFor("catch-up", signal);
+    return liveness.hasRecovered && liveness.expiredWaitCount === expiredWaitCount;
+  }
+
+  /** Resolves with the partitions of which an instance, or else any, has fetched input that a later read of the sinks lacks. */
+  async queuedInputs(instance: string | undefined, signal: AbortSignal): Promise<string[]> {
+    const fetches = [...this.#state.traffic.servedFetches.values()].filter(({ process }) =>
+      [instance ?? process, UNKNOWN_PROCESS].includes(process),
+    );
+    await this.#state.syncDelivery(signal);
+    return partitionsWithQueue(this.liveness.deliveries, fetches);
   }
 
   /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
@@ -96,6 +122,22 @@ export class Recovery {
     return state === "recovered";
   }
 
+  /**
+   * Waits for a recovery, and once more if partitions have changed their owners meanwhile. An instance that has returned to
+   * its group may never work again, although the others have delivered its partitions while it was away.
+   */
+  async #waitForOwners(signal: AbortSignal): Promise<WaitStatus> {
+    const { memberships } = this.liveness;
+    const beginMs = this.#state.nowMs;
+    let hasChanged = false as boolean;
+    const isRepeated = (): boolean => (hasChanged = memberships.settledMs >= beginMs);
+    const status = await this.#wait({ goal: "recovery" }, signal, { isRepeated });
+    if (!hasChanged) return status;
+    const endMs = this.#state.nowMs + TIMES.retryMarginMs;
+    await this.#state.until((nowMs) => memberships.settledMs < Infinity || nowMs > endMs, signal);
+    return this.#wait({ goal: "recovery" }, signal);
+  }
+
   /** A timeline has one wait at a time, so those that begin together are queued. */
   #wait(goal: WaitGoal, signal: AbortSignal, hooks: WaitHooks = {}): Promise<WaitStatus> {
     const wait = this.#lastWait.then(() => this.#waitNow(goal, signal, hooks));
@@ -106,7 +148,7 @@ export class Recovery {
   async #waitNow(
     goal: WaitGoal,
     signal: AbortSignal,
-    { onBegin, isCalledOff }: WaitHooks,
+    { onBegin, isCalledOff, isRepeated }: WaitHooks,
   ): Promise<WaitStatus> {
     const state = this.#state;
     const { liveness } = this;
@@ -122,7 +164,12 @@ export class Recovery {
     onBegin?.();
     // Another event may come between the end of `until` and the next line.
     while (!mayEnd()) await state.until(mayEnd, signal);
-    state.append({ kind: "wait-end", ...(!isOver() && { isCalledOff: true }) });
+    const goesOn = liveness.wait?.goal.isMet === true && isRepeated?.() === true;
+    state.append({
+      kind: "wait-end",
+      ...(!isOver() && { isCalledOff: true }),
+      ...(goesOn && { isRepeated: true }),
+    });
     return liveness.lastStatus;
   }
 

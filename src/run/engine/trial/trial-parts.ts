@@ -50,6 +50,7 @@ export function partsOf(
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
+  timeline.follow(state);
   watchPlaces(cluster, { ...outputs, ...parts });
   const notify = (sentence: string): void => announcer.notify(sentence);
   const operator = operatorOf(cluster, { application, tracker, state, notify });

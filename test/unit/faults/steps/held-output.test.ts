@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { ClusterError } from "../../../../src/client/errors.ts";
 import type { ApplicationControl, OutputView } from "../../../../src/faults/model/application.ts";
 import type { DependencyControl } from "../../../../src/faults/model/dependency.ts";
 import type { TargetSession } from "../../../../src/faults/model/fault-target.ts";
@@ -203,56 +202,6 @@ test("stated-scope: revocation has nothing to test if no output has come to hold
   expect(calls.match(/rebalance/g)).toHaveLength(3);
   expect(calls).toMatch(/skip$/);
   expect(sentences.at(-1)).toBe("No output came that could be held.");
-});
-
-test.for<[string, number, number]>([
-  ["the partitions have returned", 2_000, 2_500],
-  ["its time is up, if the rebalance waits for that output", 60_000, 6_000],
-])("partition-return holds all output until %s", async ([, borrowMs, heldMs]) => {
-  const target = new FakeTarget(["Heartbeat", "Produce", "Produce"]);
-  const session = await target.open({ scenario: null, apis: [] });
-  const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-  const next: TargetSession["next"] = async (query) =>
-    (await session.next(query)) ?? pause(query.timeoutMs).then(() => null);
-  target.open = () => Promise.resolve({ ...session, next });
-  target.borrow = () => pause(borrowMs).then(() => ["orders-0", "orders-2"]);
-  const startMs = Date.now();
-  const end = vi.fn(() => Date.now() - startMs);
-  const add = vi.fn<DependencyControl["add"]>(() => ({ hits: [], waitForHit: vi.fn(), end }));
-  const dependencies = { list: () => [], add };
-  const { calls, sentences } = await play("partition-return", target, {}, { dependencies });
-  expect(calls).toMatch(
-    /hold 1 \| hold 2 \| borrow from billing \| release held 1 \| release held 2$/,
-  );
-  expect(add.mock.calls).toEqual([[{ input: "any", fault: { action: "stall" } }]]);
-  expect(end.mock.results[0]?.value).toBeCloseTo(heldMs, -3);
-  expect(sentences).toEqual(['A new member of group "billing" got orders-0, orders-2, and left.']);
-});
-
-test.for<[string, FakeTarget["borrow"], boolean]>([
-  ["no partition has moved", () => Promise.resolve([]), false],
-  ["no group can be joined", () => Promise.reject(new ClusterError("INVALID_STATE", "No.")), false],
-  ["no group rebalances in time", () => Promise.reject(new ClusterError("TIMEOUT", "No.")), false],
-  [
-    "one group has lost a partition",
-    (group) => Promise.resolve(group === "b" ? ["a-0"] : []),
-    true,
-  ],
-])("partition-return hits only if a partition has moved: %s", async ([, borrow, isHit]) => {
-  const target = new FakeTarget(["Heartbeat"]);
-  Object.assign(target, { borrow, overview: { ...target.overview, groups: ["a", "b"] } });
-  const { calls, sentences } = await play("partition-return", target, { topics: [] });
-  expect([calls.includes("skip"), sentences.length]).toEqual([!isHit, 2]);
-});
-
-test("partition-return claims no result if the run ends before a partition has moved", async () => {
-  const target = new FakeTarget(["Heartbeat"]);
-  target.borrow = () => {
-    void target.cancel();
-    return Promise.resolve([]);
-  };
-  const { calls, sentences } = await play("partition-return", target, { topics: [] });
-  expect([calls.includes("borrow from billing"), sentences]).toEqual([true, []]);
 });
 
 test.for<[string, Partial<OutputView>, string, number]>([

@@ -10,6 +10,7 @@ function recoveryOf(skip = () => Promise.resolve(false)) {
   state.append = (fact) => run.views.read({ ...fact, timeMs: state.nowMs });
   return {
     state,
+    run,
     recovery: new Recovery(state, run.liveness, {
       skip,
       restart: () => Promise.resolve(),
@@ -39,4 +40,40 @@ test("a group is moved only once past an input to which the application returns"
   state.append({ kind: "input", id: "1", partition: 0, variant: "empty" });
   state.onTick = () => state.append({ kind: "process-exit", process: "application", ownCode: 1 });
   expect(await recovery.unblock(new AbortController().signal)).toEqual(["skipped", "given-up"]);
+});
+
+/**
+ * Waits for the recovery of two instances, of which the second returns to the group in the first second. The first learns of
+ * that after `newsSecond`, and delivers both partitions until then. From then on, partition 1 needs the second.
+ */
+async function recoverWithReturn(api: string, newsSecond: number, works: boolean) {
+  const { state, recovery, run } = recoveryOf();
+  const send = (process: string, options = {}) =>
+    state.send(api, { process, group: "billing", ...options });
+  for (const process of ["app#1", "app#2"]) {
+    state.append({ kind: "process-start", process });
+    send(process);
+  }
+  state.tick();
+  send("app#1");
+  run.accept(0, 1);
+  run.deliver();
+  state.send("LeaveGroup", { process: "app#2", group: "billing" });
+  let second = 0;
+  state.onTick = () => {
+    [second, run.nowMs] = [second + 1, state.nowMs];
+    send("app#2");
+    if (second >= newsSecond) send("app#1");
+    run.accept(0, 1);
+    run.deliver((partition) => partition === 0 || works || second < newsSecond);
+  };
+  return recovery.waitFor("recovery", new AbortController().signal);
+}
+
+test.for<[string, number]>([
+  ["Heartbeat", 3],
+  ["ConsumerGroupHeartbeat", 5],
+])("a recovery needs the work of an instance that has returned (%s)", async ([api, second]) => {
+  expect(await recoverWithReturn(api, second, true)).toBe(true);
+  expect(await recoverWithReturn(api, second, false)).toBe(false);
 });

@@ -1,0 +1,32 @@
+import type { ApplicationControl } from "../../../faults/model/application.ts";
+import { COMMITS } from "../../../faults/steps/steps.ts";
+import type { LiveState } from "./monitor.ts";
+import type { Recovery } from "./recovery.ts";
+
+/** Returns what a step can learn of the application from the timeline, and its waits, which end when `signal` aborts. */
+export function observationsOf(
+  { state: { traffic }, recovery }: { readonly state: LiveState; readonly recovery: Recovery },
+  signal: AbortSignal,
+): Partial<ApplicationControl> {
+  const { liveness } = recovery;
+  return {
+    calls: traffic.calls,
+    writes: traffic.processes,
+    fetches: traffic.fetches,
+    groups: () =>
+      liveness.memberships.groups.map((name) => ({
+        name,
+        commitApis: COMMITS.filter((api) => traffic.groups.get(name)?.memberApis.has(api)),
+      })),
+    timeouts: () => ({
+      recoveryMs: liveness.timeoutMs,
+      stepMs: liveness.stepTimeoutMs,
+      sessionMs: traffic.memberTimeouts.sessionMs,
+    }),
+    queuedInputs: (instance) => recovery.queuedInputs(instance, signal),
+    waitForRecovery: () => recovery.waitWithinStep(signal),
+    waitWhileIdle: () => recovery.waitWhileIdle(signal),
+    waitUntilServed: (request, downMs) => recovery.waitUntilServed(request, downMs, signal),
+    unblock: () => recovery.unblock(signal),
+  };
+}

@@ -1,0 +1,161 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ClusterError } from "../../../../src/client/errors.ts";
+import type { ApplicationControl } from "../../../../src/faults/model/application.ts";
+import type {
+  HeldRequest,
+  TargetSession,
+  TriggerApi,
+} from "../../../../src/faults/model/fault-target.ts";
+import type { ScenarioStep } from "../../../../src/faults/model/plan.ts";
+import { FakeTarget } from "../fake-target.ts";
+import { playStep } from "../play.ts";
+
+beforeEach(
+  () =>
+    void vi.useFakeTimers({
+      toFake: ["setTimeout", "clearTimeout", "performance", "hrtime", "Date"],
+    }),
+);
+afterEach(() => void vi.useRealTimers());
+
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/**
+ * Plays a step against a consumer that sends a request of the awaited APIs every 20 ms, in rotation. Returns the events in
+ * their order, the sentences, and the time for which each request was held, by API.
+ */
+async function play(
+  step: ScenarioStep,
+  control: Partial<ApplicationControl> = {},
+  target = new FakeTarget([]),
+) {
+  const inner = await target.open({ scenario: null, apis: [] });
+  const events: string[] = [];
+  const bursts: number[] = [];
+  const heldMs = new Map<TriggerApi, number>();
+  const sinceMs = new Map<number, number>();
+  let id = 0;
+  const session: TargetSession = {
+    ...inner,
+    async next({ apis, timeoutMs }) {
+      await pause(Math.min(20, timeoutMs));
+      const own = apis.filter((api) => api !== "ConsumerGroupHeartbeat");
+      const api = own[(id += 1) % own.length]!;
+      const clientPort = api === "Produce" ? 40_001 : 40_000;
+      return { id, api, clientPort, topic: "invoices", groups: ["billing"] } as never;
+    },
+    keepHeld: (request) => Promise.resolve(void sinceMs.set(request.id, Date.now())),
+    endHold({ id: held, api }: HeldRequest) {
+      heldMs.set(api, Math.max(heldMs.get(api) ?? 0, Date.now() - sinceMs.get(held)!));
+      return Promise.resolve();
+    },
+    inject: () => pause(1_500).then(() => void events.push("rebalance")),
+    borrowPartitions: (group) => (events.push("return"), target.borrow(group)),
+    expire: (_, { api }) => Promise.resolve(events.push(`eviction at ${api}`) > 0),
+  };
+  const send = (count: number) => (
+    bursts.push(count),
+    Promise.resolve(Array.from({ length: count }))
+  );
+  const application = {
+    ...target.application,
+    output: { topics: ["invoices"], carriesCommits: (port: number) => port === 40_000 },
+    feed: { sendBurst: () => send(30), send: ({ length }: unknown[]) => send(length) },
+    groups: () => [{ name: "billing", commitApis: ["OffsetCommit"] }],
+    queuedInputs: () => Promise.resolve(["orders-0"]),
+    waitForRecovery: () => Promise.resolve(events.push("wait") > 0),
+    ...control,
+  } as ApplicationControl;
+  const sentences: string[] = [];
+  let skip: string | undefined;
+  const log = (sentence: string, isSkipped?: boolean): void => {
+    if (isSkipped === true) skip = sentence;
+    else sentences.push(sentence);
+  };
+  const onPlayedAs = vi.fn();
+  await playStep(step, { session, application, log, onPlayedAs });
+  return { events, bursts, heldMs, sentences, skip, playedAs: onPlayedAs.mock.calls[0] };
+}
+
+const kindOf = (event: string) => event.split(" ")[0];
+
+test("each event is followed by each other one, after a wait for the recovery", async () => {
+  const { events, skip } = await play({ scenario: "group-events" });
+  const played = events.filter((_, index) => index % 2 === 1);
+  const pairs = played.slice(1).map((each, index) => `${kindOf(played[index]!)} ${kindOf(each)}`);
+  expect(events.filter((_, index) => index % 2 === 0)).toEqual(played.map(() => "wait"));
+  expect(new Set(pairs).size).toBe(6);
+  expect(played.filter((each) => kindOf(each) === "eviction")).toEqual([
+    "eviction at Heartbeat",
+    "eviction at Heartbeat",
+    "eviction at OffsetCommit",
+  ]);
+  expect(skip).toBeUndefined();
+});
+
+test("a group that never commits learns of each eviction from a heartbeat", async () => {
+  const groups = () => [{ name: "billing", commitApis: [] }];
+  const { events } = await play({ scenario: "group-events" }, { groups });
+  expect(events.at(-1)).toBe("eviction at Heartbeat");
+});
+
+test("harm-stays: no event follows one from which the application has not recovered", async () => {
+  const waitForRecovery = vi.fn().mockResolvedValueOnce(true).mockResolvedValue(false);
+  const { events, skip } = await play({ scenario: "group-events" }, { waitForRecovery });
+  expect([events, skip]).toEqual([["eviction at Heartbeat"], undefined]);
+});
+
+test("the output waits until the partitions are back, and a member waits a second to join", async () => {
+  const end = vi.fn();
+  const dependencies = { list: () => [], add: () => ({ hits: [], waitForHit: vi.fn(), end }) };
+  const { heldMs } = await play({ scenario: "partition-return" }, { dependencies });
+  expect(heldMs.get("Produce")).toBeCloseTo(4_000, -3);
+  expect(heldMs.get("JoinGroup")).toBeCloseTo(1_000, -3);
+  expect(end.mock.calls).toEqual([["release"]]);
+});
+
+test.for<[string, number, number[]]>([
+  ["a slow consumer", 0, [30, 30]],
+  ["a faster one", 1, [30, 120, 120]],
+  ["one that is too fast", 9, [30, 120, 480, 480]],
+])("the burst grows until it keeps the application busy: %s", async ([, emptyCount, expected]) => {
+  let count = 0;
+  const queuedInputs = () => Promise.resolve((count += 1) > emptyCount ? ["orders-0"] : []);
+  expect((await play({ scenario: "partition-return" }, { queuedInputs })).bursts).toEqual(expected);
+});
+
+test.for<[string, string[]]>([
+  ["no record is queued", []],
+  ["only a partition that stays has a queue", ["orders-1"]],
+])("stated-scope: partition-return has nothing to test if %s", async ([, queues]) => {
+  const queuedInputs = () => Promise.resolve(queues);
+  const { skip, playedAs } = await play({ scenario: "partition-return" }, { queuedInputs });
+  expect(skip).toMatch(/met no queued record/);
+  expect(playedAs).toEqual(["partition-return", { inputCount: 0 }]);
+});
+
+test("the replay of a step that has met no queue needs none", async () => {
+  const queuedInputs = () => Promise.resolve([]);
+  const { skip, bursts } = await play(
+    { scenario: "group-events", inputCount: 0 },
+    { queuedInputs },
+  );
+  expect([skip, Math.max(...bursts)]).toEqual([undefined, 0]);
+});
+
+test.for<[string, FakeTarget["borrow"]]>([
+  ["the new member gets no partition", () => Promise.resolve([])],
+  ["the group cannot be joined", () => Promise.reject(new ClusterError("INVALID_STATE", "No."))],
+  ["the group does not rebalance", () => Promise.reject(new ClusterError("TIMEOUT", "No."))],
+])("partition-return has nothing to test if %s", async ([, borrow]) => {
+  const target = Object.assign(new FakeTarget([]), { borrow });
+  const { skip, sentences } = await play({ scenario: "partition-return" }, {}, target);
+  expect([skip, sentences.length]).toEqual([expect.stringMatching(/^No partition moved/), 1]);
+});
+
+test("a step claims no result if the run ends before a partition has moved", async () => {
+  const target = new FakeTarget([]);
+  target.borrow = () => (void target.cancel(), Promise.resolve([]));
+  const { skip, sentences } = await play({ scenario: "partition-return" }, {}, target);
+  expect([skip, sentences]).toEqual([undefined, []]);
+});
