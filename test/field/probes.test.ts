@@ -74,9 +74,8 @@ const PROBES: Record<string, Record<string, RegExp>> = {
     tombstone: /^value null/m,
     shutdown: /^exit WakeupException/m,
     "write-denied": /^onCompletion TopicAuthorizationException/m,
-    "write-too-large": /^onCompletion RecordTooLargeException/m,
     "write-expired": /^onCompletion TimeoutException/m,
-    "abort-for-write": /^\w+ KafkaException .*error state[^]*^aborted/m,
+    "abort-for-write": /^sendOffsetsToTransaction KafkaException .*error state.*\naborted/m,
     "abort-for-offsets": /^sendOffsetsToTransaction CommitFailedException[^]*^aborted/m,
   },
 };

@@ -4,12 +4,14 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
@@ -90,16 +92,18 @@ public class Probe implements ConsumerRebalanceListener {
   }
 
   private void copy(ConsumerRecords<String, String> records) throws InterruptedException {
+    // Each transaction names all partitions. If a failed write ends sendOffsetsToTransaction, the client 4.4.0 keeps
+    // those offsets as pending, and repeats the request of a later call that lacks their partitions until it is fenced.
+    var offsets = new HashMap<TopicPartition, OffsetAndMetadata>();
+    for (var partition : consumer.assignment())
+      offsets.put(partition, new OffsetAndMetadata(consumer.position(partition)));
     try {
       call("beginTransaction", producer::beginTransaction);
       for (var order : records) {
         if (order.value() == null) log("value null");
         else call("send", () -> send(new ProducerRecord<>("invoices", order.key(), order.value())));
       }
-      // If a write fails while sendOffsetsToTransaction waits, the client 4.4.0 keeps those offsets as pending, and a
-      // later call without their partitions never ends. After a flush, the call throws before it keeps them.
       call("flush", producer::flush);
-      var offsets = records.nextOffsets();
       var group = consumer.groupMetadata();
       call("sendOffsetsToTransaction", () -> producer.sendOffsetsToTransaction(offsets, group));
       finish("commitTransaction", producer::commitTransaction);
