@@ -33,7 +33,7 @@ export interface ScenarioStep extends ScenarioAim {
   readonly durationMs?: number | undefined;
   /**
    * The size of the backlog in the state `backlogged`, or of each burst in `group-events` and `partition-return`, which need
-   * no queue if it is 0. Default: up to 1,000, as the application's speed allows.
+   * no queue if it is 0. Default: as the application's speed allows.
    */
   readonly inputCount?: number | undefined;
   /** The writes that fail too during such a step, because the application makes them only when its output fails. */

@@ -13,8 +13,8 @@ import {
   SLOW_COMMIT_WAIT_MS,
 } from "../steps/steps.ts";
 
-/** How long the output stays held once a member has learned of an event, so that its handler meets the queue. */
-const HANDLER_MS = 1_000;
+/** How long the output stays held once a member has learned of an event, so that its handlers meet the queue. It outlasts the join. */
+const HANDLER_MS = 1_500;
 
 /** The partitions whose queues an event has met, or null if it has met no member. */
 type Result = readonly string[] | null;
@@ -78,7 +78,7 @@ async function playEvents(
   name: string,
 ): Promise<void> {
   const heartbeatMs = heartbeatMsOf(run, first);
-  const count = await chooseBurstCount(run);
+  const count = await chooseBurstCount(run, heartbeatMs);
   const results: Result[] = [];
   for (const eventOf of events) {
     await run.allowTraffic();

@@ -5,14 +5,9 @@ import { FETCHES, HEARTBEAT_MS, WRITES } from "./steps.ts";
 
 /** The inputs for each partition in the first burst, unless the application is too slow to handle them in `HEARTBEAT_MS`. */
 const FIRST_BURST_COUNT = 50;
-/** A burst that leaves no queue is followed by one that is this much larger, up to a poll's worth of records. */
-const GROWTH = { factor: 4, maxCount: 500 };
-/** How long a burst must keep the application busy to count as a queue. */
-const QUEUE_MS = 500;
-/** How long a client gets to pass the fetched records to the application, before it learns of the event. */
-const HANDOVER_MS = 300;
-/** How long the output stays held if no member has learned of the event. Some clients send nothing while their output waits. */
-const BLOCKED_MS = 1_000;
+const MAX_BURST_COUNT = 2_000;
+/** How long a client gets to pass the fetched records to the application, before the event begins. */
+const HANDOVER_MS = 500;
 /**
  * How long a member that has learned of the event waits to join again. In production, it waits for the other members, or
  * for `group.initial.rebalance.delay.ms`. A join within one poll would hide what it does while it has no partitions.
@@ -34,69 +29,70 @@ export interface GroupEvent {
   isOver(): boolean;
 }
 
-/** Resolves with the size of a burst that keeps the application busy, or with the largest size if none does. */
-export async function chooseBurstCount(run: ScenarioRun): Promise<number> {
-  const { feed, inputCount } = run;
-  if (inputCount !== undefined || feed === null || run.output === null) return inputCount ?? 0;
-  const leavesQueue = async (): Promise<boolean> => {
-    await run.allowTraffic(QUEUE_MS);
-    return (await run.queuedInputs(null)).length > 0 || (await run.isCancelled());
-  };
+/**
+ * Resolves with the size of a burst that is still queued when the application handles an event. If its output can be held,
+ * the queue need only outlast the handover. A burst doubles until it does, or until it is gone at a record per millisecond.
+ */
+export async function chooseBurstCount(run: ScenarioRun, heartbeatMs: number): Promise<number> {
+  const { feed, inputCount, output } = run;
+  if (inputCount !== undefined || feed === null || output === null) return inputCount ?? 0;
+  const isHeld = output.topics.length > 0 || output.hasCallsWithInput;
+  const neededMs = HANDOVER_MS + (isHeld ? 0 : heartbeatMs + REJOIN_MS);
   const first = await sendUnfetched(run, () => feed.sendBurst(FIRST_BURST_COUNT, HEARTBEAT_MS));
-  let count = Math.max(1, first?.length ?? GROWTH.maxCount);
-  while (!(await leavesQueue()) && count * GROWTH.factor <= GROWTH.maxCount) {
-    count *= GROWTH.factor;
+  let count = Math.max(1, first?.length ?? 0);
+  for (;;) {
+    const queuedMs = await timeQueue(run, neededMs);
+    if (queuedMs >= neededMs || queuedMs <= count || 2 * count > MAX_BURST_COUNT) break;
+    count *= 2;
     await sendUnfetched(run, () => send(run, count));
   }
   run.noteStrength({ inputCount: count });
   return count;
 }
 
+/** Lets the application fetch, and resolves with the time for which it has a queue, up to `maxMs`. */
+async function timeQueue(run: ScenarioRun, maxMs: number): Promise<number> {
+  const startMs = run.elapsedMs();
+  await run.allowTraffic(HANDOVER_MS / 2);
+  for (;;) {
+    const sinceMs = run.elapsedMs() - startMs;
+    if (await run.isCancelled()) return maxMs;
+    if ((await run.queuedInputs(null)).length === 0) return Math.min(sinceMs, maxMs - 1);
+    if (sinceMs >= maxMs) return maxMs;
+    await run.wait(POLL_MS);
+  }
+}
+
 /**
- * Plays an event with `count` inputs queued in the application. Resolves with the partitions, as `TOPIC-PARTITION`, of which
- * a member had fetched records whose output was still absent when it learned of the event.
+ * Sends `count` inputs, holds the writes to a sink and the calls for every input, and plays an event. Resolves with the
+ * partitions, as `TOPIC-PARTITION`, of which a member had fetched records whose output was absent when it learned of the event.
  *
- * The fetches stay held until a request is about to bring the news, so even a short queue is there at that moment.
- * `heartbeatMs` limits that wait, because some clients send no heartbeat while they wait for a fetch.
+ * Some clients send nothing while their output waits. So without news, the hold ends once a heartbeat is due.
  */
 export async function playWithQueue(
   run: ScenarioRun,
   event: GroupEvent,
   { count, heartbeatMs }: { readonly count: number; readonly heartbeatMs: number },
 ): Promise<string[]> {
-  await sendUnfetched(run, () => send(run, count));
-  event.begin?.();
-  const fetches: Hold[] = [];
-  for (const endMs = run.elapsedMs() + heartbeatMs; run.elapsedMs() < endMs;) {
-    const request = await run.next([...FETCHES, ...event.apis], Math.ceil(endMs - run.elapsedMs()));
-    if (request?.api !== "Fetch") break;
-    fetches.push(await run.keepHeld(request));
-  }
-  // From now on the brokers hold the writes, so the first one cannot slip through.
-  await run.next([...WRITES, ...event.apis], 0);
-  // A fetch of a topic without input is served only after its long poll, so the event does not wait for it.
-  void Promise.allSettled(fetches.map((each) => each.end("release")));
-  return playBehindOutput(run, event);
-}
-
-/** Holds the writes to a sink and the calls for every input, and lets the members' requests bring the news. */
-async function playBehindOutput(run: ScenarioRun, event: GroupEvent): Promise<string[]> {
   const { output, dependencies } = run;
+  await sendUnfetched(run, () => send(run, count));
   const calls = output && dependencies?.add({ input: "any", fault: { action: "stall" } });
   const writes: Hold[] = [];
+  const holdUntil = async (endMs: () => number, members?: Members): Promise<void> => {
+    while (run.elapsedMs() < endMs() && !(await run.isCancelled())) {
+      const request = await run.next([...WRITES, ...(members?.apis ?? [])], POLL_MS);
+      if (request?.api !== "Produce") await members?.serve(request);
+      // The requests of the group would wait behind a write on their own connection.
+      else if (output?.topics.includes(request.topic) && !output.carriesCommits(request.clientPort))
+        writes.push(await run.keepHeld(request));
+      else await run.release(request);
+    }
+  };
+  const beginMs = run.elapsedMs() + HANDOVER_MS;
+  await holdUntil(() => beginMs);
   const members = new Members(run, event);
-  await run.wait(HANDOVER_MS);
-  const blockedMs = run.elapsedMs() + BLOCKED_MS;
-  const endMs = (): number =>
-    members.firstNewsMs === undefined ? blockedMs : members.firstNewsMs + event.holdMs;
-  while (run.elapsedMs() < endMs() && !(await run.isCancelled())) {
-    const request = await run.next([...WRITES, ...members.apis], POLL_MS);
-    if (request?.api !== "Produce") await members.serve(request);
-    // The requests of the group would wait behind a write on their own connection.
-    else if (output?.topics.includes(request.topic) && !output.carriesCommits(request.clientPort))
-      writes.push(await run.keepHeld(request));
-    else await run.release(request);
-  }
+  event.begin?.();
+  await holdUntil(() => members.holdEndMs ?? beginMs + heartbeatMs + HANDOVER_MS, members);
   calls?.end("release");
   await Promise.all([...writes.map((each) => each.end("release")), members.serveUntilOver()]);
   return members.queues();
@@ -104,8 +100,8 @@ async function playBehindOutput(run: ScenarioRun, event: GroupEvent): Promise<st
 
 /** Passes the requests of a group's members during an event, and notes the queues of each when it learns of the event. */
 class Members {
-  /** When a member first learned of the event, on the clock of `elapsedMs`. */
-  firstNewsMs: number | undefined;
+  /** When the output may proceed, on the clock of `elapsedMs`. Undefined until a member has learned of the event. */
+  holdEndMs: number | undefined;
   readonly apis: readonly TriggerApi[];
   readonly #run: ScenarioRun;
   readonly #event: GroupEvent;
@@ -127,7 +123,7 @@ class Members {
     const isNews = this.#event.apis.includes(api) && (await this.#event.affects(request));
     if (isNews && !this.#queues.has(clientPort)) {
       this.#queues.set(clientPort, run.queuedInputs(clientPort));
-      this.firstNewsMs ??= run.elapsedMs();
+      this.holdEndMs ??= run.elapsedMs() + this.#event.holdMs;
       this.#rejoinMs = run.elapsedMs() + REJOIN_MS;
     } else if (JOINS.includes(api) && run.elapsedMs() < this.#rejoinMs) {
       const hold = await run.keepHeld(request);

@@ -1,5 +1,8 @@
 // A service for the tests of `holdfast run`. It queues the records of each partition of `orders`, and copies them to `invoices`.
+// With --file=PATH,MS, it takes that long for each record, and appends it to that file instead.
 // With --keeps-offset, it remembers how far it has read a partition that it has lost, and skips those records if that returns.
+// With --stops-when-evicted, it pauses for good once it has been given another member id.
+import { appendFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
@@ -14,11 +17,20 @@ const consumer = kafka.consumer({
   heartbeatInterval: 1_000,
   maxWaitTimeInMs: 200,
 });
+const [file, workMs] =
+  process.argv
+    .find((each) => each.startsWith("--file="))
+    ?.slice(7)
+    .split(",") ?? [];
 const queues = new Map();
 const nextOffsets = new Map();
+let firstMemberId;
 
 consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || process.exit(1));
-consumer.on(consumer.events.GROUP_JOIN, ({ payload: { memberAssignment } }) => {
+consumer.on(consumer.events.GROUP_JOIN, ({ payload: { memberAssignment, memberId } }) => {
+  firstMemberId ??= memberId;
+  if (memberId !== firstMemberId && process.argv.includes("--stops-when-evicted"))
+    consumer.pause([{ topic: "orders" }]);
   const { orders = [] } = memberAssignment;
   for (const partition of new Set(queues.keys()).difference(new Set(orders))) {
     queues.delete(partition);
@@ -35,7 +47,9 @@ async function work(partition, queue) {
       await sleep(10);
       continue;
     }
-    await producer.send({ topic: "invoices", messages: [{ value: message.value }] });
+    if (file === undefined)
+      await producer.send({ topic: "invoices", messages: [{ value: message.value }] });
+    else await sleep(Number(workMs)).then(() => appendFileSync(file, `${message.value}\n`));
     if (queues.get(partition) !== queue) return;
     const offset = String(Number(message.offset) + 1);
     // A commit fails during a rebalance, and the next one covers it.

@@ -64,6 +64,44 @@ describe.concurrent("a fault in a state", () => {
     expect(kindsOf(report).filter((kind) => kind !== "duplicated")).toEqual(kinds);
   });
 
+  test("partition-return builds a queue although the output cannot be held", async ({ folder }) => {
+    const sample = resolve("test/e2e/run/sample-queues.mjs");
+    const report = await run({
+      ...SERVICE,
+      command: [process.execPath, sample, "--keeps-offset", `--file=${folder}/out,20`],
+      topics: { orders: { partitions: 2 } },
+      expect: [`file:${folder}/out`],
+      faults: ["partition-return"],
+      recoveryTimeoutMs: 10_000,
+    });
+    expect(kindsOf(report)).toContain("missing");
+  });
+
+  test.for<[string, RunOptions]>([
+    ["group-events", {}],
+    ["application-freeze", { instances: 2 }],
+  ])("%s is blamed for a consumer that stops when it is evicted", async ([name, options]) => {
+    const report = await run({
+      ...SERVICE,
+      ...options,
+      command: [
+        process.execPath,
+        resolve("test/e2e/run/sample-queues.mjs"),
+        "--stops-when-evicted",
+      ],
+      topics: { orders: { partitions: 2 } },
+      expect: ["topic:invoices"],
+      faults: [name, "lost-ack"],
+      bail: true,
+      recoveryTimeoutMs: 10_000,
+    });
+    expect(report.steps).toMatchObject([{ name, result: "failed" }]);
+    expect(report.findings[0]).toMatchObject({
+      kind: "stalled",
+      cause: textWith(/The last error .* UNKNOWN_MEMBER_ID/),
+    });
+  });
+
   test("an unchecked write to a retry topic loses a record only when the error path fails too", async () => {
     const faults = ["retrying/none"];
     const report = await run({ ...shipperWith("--unchecked-retry-topic"), faults });

@@ -109,19 +109,29 @@ test("the output waits until the partitions are back, and a member waits a secon
   const end = vi.fn();
   const dependencies = { list: () => [], add: () => ({ hits: [], waitForHit: vi.fn(), end }) };
   const { heldMs } = await play({ scenario: "partition-return" }, { dependencies });
-  expect(heldMs.get("Produce")).toBeCloseTo(4_000, -3);
+  expect(heldMs.get("Produce")).toBeCloseTo(5_000, -3);
   expect(heldMs.get("JoinGroup")).toBeCloseTo(1_000, -3);
   expect(end.mock.calls).toEqual([["release"]]);
 });
 
-test.for<[string, number, number[]]>([
-  ["a slow consumer", 0, [30, 30]],
-  ["a faster one", 1, [30, 120, 120]],
-  ["one that is too fast", 9, [30, 120, 480, 480]],
-])("the burst grows until it keeps the application busy: %s", async ([, emptyCount, expected]) => {
-  let count = 0;
-  const queuedInputs = () => Promise.resolve((count += 1) > emptyCount ? ["orders-0"] : []);
-  expect((await play({ scenario: "partition-return" }, { queuedInputs })).bursts).toEqual(expected);
+test.for<[string, number, string[], number]>([
+  ["is slow", 100, ["invoices"], 30],
+  ["is faster", 5, ["invoices"], 120],
+  ["must be busy until it has joined again, because its output cannot be held", 5, [], 960],
+  ["is too fast for that", 0.1, [], 480],
+])("the burst fits a consumer that %s", async ([, recordMs, topics, expected]) => {
+  let busyUntilMs = 0;
+  const send = (length: number) => {
+    busyUntilMs = Date.now() + length * recordMs;
+    return Promise.resolve(Array.from({ length }));
+  };
+  const control = {
+    output: { topics, carriesCommits: () => false },
+    feed: { sendBurst: () => send(30), send: vi.fn(({ length }: unknown[]) => send(length)) },
+    queuedInputs: () => Promise.resolve(Date.now() < busyUntilMs ? ["orders-0"] : []),
+  };
+  await play({ scenario: "partition-return" }, control as never);
+  expect(control.feed.send.mock.lastCall?.[0]).toHaveLength(expected);
 });
 
 test.for<[string, string[]]>([

@@ -305,6 +305,52 @@ describe("stalled", () => {
     expect(findings.find((each) => each.kind === "stalled")?.fault?.kind).toBe(kind);
   });
 
+  const rejectCommit = (run: ScriptedRun, process = "application") =>
+    run.send("OffsetCommit", { process, errors: ["UNKNOWN_MEMBER_ID"] });
+  const failCall = (run: ScriptedRun, process = "application") => {
+    const call = { endpoint: "db", protocol: "postgresql", operation: "INSERT" } as const;
+    const result = { status: "40P01", fault: "error", effect: "none" } as const;
+    const times = { clientPort: 7, startMs: run.nowMs };
+    run.append({ kind: "dependency-call", ...call, ...result, ...times, inputs: [] });
+    run.append({ kind: "call-owner", clientPort: 7, process });
+  };
+
+  test.for<[string, (run: ScriptedRun) => unknown, RegExp]>([
+    [
+      "a broker",
+      rejectCommit,
+      /2.0 s before the stall: its OffsetCommit request failed with UNKNOWN_MEMBER_ID/,
+    ],
+    [
+      "a dependency, after a broker",
+      (run) => [rejectCommit(run), run.tick(), failCall(run)],
+      /its INSERT call to db failed with deadlock \(40P01\)\.$/,
+    ],
+    ["none, after a restart", (run) => [rejectCommit(run), run.restart()], /no failure/],
+    [
+      "none, if another instance got it",
+      (run) => [rejectCommit(run, "other"), failCall(run, "other")],
+      /no failure/,
+    ],
+  ])("names the last error that its instance got: %s", async ([, fail, expected]) => {
+    const run = new ScriptedRun({}, 1_100);
+    run.send("Fetch", { group: "billing" });
+    run.lags.set("billing", { pending: 2, committed: 2 });
+    run.accept(0, 0);
+    run.deliver();
+    fail(run);
+    run.tick();
+    run.send("JoinGroup", { errors: ["MEMBER_ID_REQUIRED"] });
+    run.send("Heartbeat");
+    run.wait("recovery", (second) => second === 1 && run.accept(0, 0));
+    const { findings } = await pipeline().audit(
+      delivered([0, 1], { input: { isTopic: true }, runEvents: run.events }),
+    );
+    const { cause } = findings.find(({ kind }) => kind === "stalled")!;
+    expect(cause).toMatch(expected);
+    expect(cause.includes("no failure")).not.toBe(cause.includes("The last error"));
+  });
+
   test("does not say that its absent records have arrived", async () => {
     const run = new ScriptedRun({}, 1_100);
     run.send("Fetch", { group: "billing" });

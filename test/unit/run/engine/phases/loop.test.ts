@@ -21,6 +21,8 @@ interface Behavior {
   /** The number of steps, from the first, at which the application stalls. */
   readonly stallingStepCount?: number;
   readonly staysStalledAfterRestart?: boolean;
+  /** Whether its partition delivers nothing from the start. */
+  readonly startsStalled?: boolean;
 }
 
 /** A service that gets an input each second and at each step, and writes it to its sink. */
@@ -30,11 +32,12 @@ class ScriptedApplication {
   readonly #behavior: Behavior;
   /** The time of the retry of each delayed input, by its number. */
   readonly #retryTimesMs = new Map<number, number>();
-  #isStalled = false;
+  #isStalled: boolean;
 
   constructor(run: ScriptedRun, behavior: Behavior) {
     this.#run = run;
     this.#behavior = behavior;
+    this.#isStalled = behavior.startsStalled === true;
   }
 
   onSecond(nowMs: number): void {
@@ -164,6 +167,18 @@ describe("harm-stays: a delayed input", () => {
     expect(doubts).toEqual([]);
     expect(elapsedMs).toBeGreaterThanOrEqual(3 * retryDelayMs);
     expect(elapsedMs).toBeLessThan(4 * retryDelayMs);
+  });
+});
+
+describe("a partition that has never delivered", () => {
+  test("stalls before the first step, which is played once a restart has helped", async () => {
+    const { stalls, stepCount } = await play({ plan: ["lost-ack"], startsStalled: true });
+    expect([stalls, stepCount]).toMatchObject([[{ isRestarted: true }], 1]);
+  });
+
+  test("gets no step if a restart does not help", async () => {
+    const { stepCount } = await play({ startsStalled: true, staysStalledAfterRestart: true });
+    expect(stepCount).toBe(0);
   });
 });
 
