@@ -22,7 +22,6 @@ interface Area {
 }
 
 const clients = ["Java", "librdkafka", "kafkajs", "franz-go", "aiokafka"];
-const NO_STEP = "No step plays it yet.";
 const SHORT_TIMEOUT = "the client's timeout is below 12 seconds";
 
 // oxfmt-ignore
@@ -32,9 +31,9 @@ export const EVENTS: Readonly<Record<string, Area>> = {
       names: ["", "_TRANSPORT", "", "OnBrokerDisconnect"] },
     { id: "brokers-down", description: "No broker can be reached.", steps: ["failover-outage"],
       names: ["", "_ALL_BROKERS_DOWN", "CRASH", "OnBrokerConnect"] },
-    { id: "start-without-brokers", description: "The client starts while no broker can be reached.", reason: NO_STEP,
+    { id: "start-without-brokers", description: "The client starts while no broker can be reached.", steps: ["start-in-outage"],
       names: ["TimeoutException", "_TRANSPORT", "KafkaJSNumberOfRetriesExceeded", "Ping", "KafkaConnectionError"] },
-    { id: "login-rejected", description: "A login fails while credentials are rotated.", reason: NO_STEP,
+    { id: "login-rejected", description: "A login fails while credentials are rotated.", reason: "The default cluster has no logins.",
       names: ["AuthenticationException", "_AUTHENTICATION", "KafkaJSSASLAuthenticationError", "SaslAuthenticationFailed", "KafkaConnectionError"] },
     { id: "throttled", description: "The client exceeds a quota.", reason: "Clients wait by themselves.", otherSteps: ["throttling"],
       names: ["", "throttle_cb", "", "OnBrokerThrottle"] },
@@ -54,7 +53,7 @@ export const EVENTS: Readonly<Record<string, Area>> = {
       names: ["onPartitionsLost", "on_lost", "UNKNOWN_MEMBER_ID", "OnPartitionsLost", "on_partitions_revoked"] },
     { id: "evicted-at-commit", description: "A commit is rejected, because the member has been evicted.", steps: ["group-events"],
       names: ["CommitFailedException", "UNKNOWN_MEMBER_ID", "UNKNOWN_MEMBER_ID", "UnknownMemberID", "CommitFailedError"] },
-    { id: "commit-in-rebalance", description: "A commit is rejected, because the group is rebalancing.", reason: "Rebalances cause it only by chance.",
+    { id: "commit-in-rebalance", description: "A commit is rejected, because the group is rebalancing.", steps: ["commit-in-rebalance"],
       names: ["RebalanceInProgressException", "REBALANCE_IN_PROGRESS", "REBALANCE_IN_PROGRESS", "RebalanceInProgress", "CommitFailedError"] },
     { id: "commit-failed", description: "A commit fails, because the coordinator is unavailable.", steps: ["stopping/commit-error"],
       condition: "the client does not retry it",
@@ -63,7 +62,8 @@ export const EVENTS: Readonly<Record<string, Area>> = {
       names: ["CommitFailedException", "_MAX_POLL_EXCEEDED", "", "", "CommitFailedError"] },
     { id: "instance-fenced", description: "A successor with the same `group.instance.id` joins.", reason: "The right reaction is to exit.",
       names: ["FencedInstanceIdException", "FENCED_INSTANCE_ID", "", "FencedInstanceID", "FencedInstanceIdError"] },
-    { id: "read-denied", description: "Access to the topic or the group is denied while ACLs change.", reason: NO_STEP,
+    { id: "read-denied", description: "Access to the topic or the group is denied while ACLs change.", otherSteps: ["read-rejection"],
+      reason: "By default, it stops each Spring Kafka listener for good.",
       names: ["AuthorizationException", "TOPIC_AUTHORIZATION_FAILED", "CRASH", "TopicAuthorizationFailed", "TopicAuthorizationFailedError"] },
     { id: "position-deleted", description: "The log no longer has the position.",
       reason: "It deletes input, and most clients reset the position by themselves.", otherSteps: ["retention", "truncation"],
@@ -93,8 +93,8 @@ export const EVENTS: Readonly<Record<string, Area>> = {
       names: ["KafkaException", "txn_requires_abort", "KafkaJSProtocolError", "OperationNotAttempted", "KafkaError"] },
     { id: "abort-for-offsets", description: "The group rejects the offsets, so the transaction must abort.", steps: ["aborted-transaction"],
       names: ["CommitFailedException", "UNKNOWN_MEMBER_ID", "", "GroupTransactSession.End"] },
-    { id: "producer-fenced", description: "The transaction has timed out, or its id has expired or has a new owner.", reason: "It ends most producers.",
-      otherSteps: ["transaction-timeout", "expired-transactional-id"], names: ["ProducerFencedException", "_FENCED", "INVALID_PRODUCER_EPOCH", "ProducerFenced", "ProducerFenced"] },
+    { id: "producer-fenced", description: "The transaction has timed out, or its id has expired or has a new owner.", steps: ["transaction-timeout"],
+      names: ["ProducerFencedException", "_FENCED", "INVALID_PRODUCER_EPOCH", "ProducerFenced", "ProducerFenced"] },
     { id: "end-unknown", description: "The commit of a transaction times out, and may have succeeded.", reason: "Clients wait longer than a default outage lasts.",
       names: ["TimeoutException", "_TIMED_OUT", "KafkaJSNumberOfRetriesExceeded", "EndTransaction"] },
   ] },
@@ -112,7 +112,7 @@ export const EVENTS: Readonly<Record<string, Area>> = {
   HTTP: { clients: [], events: [
     { id: "http-unavailable", description: "The service or its proxy is unavailable.", steps: ["dependency-error"], names: ["503", "502"] },
     { id: "http-unauthorized", description: "A key has been rotated.", steps: ["http-401"], names: ["401"] },
-    { id: "http-rate-limit", description: "The service limits the rate.", reason: "Most code treats it like a 401 or a 503.", otherSteps: ["http-429"], names: ["429"] },
+    { id: "http-rate-limit", description: "The service limits the rate.", steps: ["http-429"], names: ["429"] },
     { id: "http-late-error", description: "A call takes effect, and fails.", reason: "Most code treats it like a 503.", otherSteps: ["http-500"], names: ["500", "504"] },
     { id: "http-reset", description: "The connection breaks during a call.", steps: ["dependency-lost-response", "dependency-down"], names: ["ECONNRESET"] },
     { id: "http-refused", description: "No server listens.", reason: "The relay accepts each connection, and then resets it.", names: ["ECONNREFUSED"] },

@@ -47,6 +47,7 @@ const DEFAULT_ORDER: readonly string[] = [
   "http-401",
   "write-rejection",
   "application-crash-before-commit",
+  "commit-in-rebalance",
   "group-events",
   "partition-return",
   "revocation",

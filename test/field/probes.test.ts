@@ -23,12 +23,14 @@ const PROBES: Record<string, Record<string, RegExp>> = {
   // A consumer that calls PostgreSQL and an HTTP service
   kafkajs: {
     "brokers-down": /^CRASH .*ECONNREFUSED/m,
+    "start-without-brokers": /^start\n[^]*^connect .*ECONNREFUSED/m,
     revoked: /^REBALANCING/m,
     reassigned: /^GROUP_JOIN .*"orders":\[\d(,\d)?\][^]*^GROUP_JOIN .*"orders":\[\d,\d,\d\]/m,
     "new-partition": /^GROUP_JOIN .*"orders":\[[\d,]*3/m,
     "rebalance-in-handler": /^heartbeat .*REBALANCE_IN_PROGRESS/m,
     "evicted-at-heartbeat": /^logger Response Heartbeat.*not aware of this member/m,
     "evicted-at-commit": /^commit .*UNKNOWN_MEMBER_ID/m,
+    "commit-in-rebalance": /^commit .*REBALANCE_IN_PROGRESS/m,
     "commit-failed": /^commit .*COORDINATOR_NOT_AVAILABLE/m,
     "invalid-record": /^value SyntaxError/m,
     tombstone: /^value null/m,
@@ -42,6 +44,7 @@ const PROBES: Record<string, Record<string, RegExp>> = {
     "sql-timeout": /^pg \w+ .*Query read timeout/m,
     "http-unavailable": /^http .*status 503/m,
     "http-unauthorized": /^http .*status 401/m,
+    "http-rate-limit": /^http .*status 429/m,
     "http-reset": /^http .*ECONNRESET/m,
     "http-timeout": /^http TimeoutError/m,
   },
@@ -55,6 +58,7 @@ const PROBES: Record<string, Record<string, RegExp>> = {
     // No commit has been rejected since the step's start or the last assignment.
     "evicted-at-heartbeat": /(^|on_assign.*\n)((?!commit UNKNOWN_MEMBER_ID).*\n)*on_lost/,
     "evicted-at-commit": /^commit UNKNOWN_MEMBER_ID/m,
+    "commit-in-rebalance": /^commit .*REBALANCE_IN_PROGRESS/m,
     "invalid-record": /^value JSONDecodeError/m,
     tombstone: /^value None/m,
     shutdown: /^SIGTERM[^]*^on_revoke/m,
@@ -76,6 +80,7 @@ const PROBES: Record<string, Record<string, RegExp>> = {
     "write-denied": /^onCompletion TopicAuthorizationException/m,
     "write-expired": /^onCompletion TimeoutException/m,
     "abort-for-write": /^sendOffsetsToTransaction KafkaException .*error state.*\naborted/m,
+    "producer-fenced": /^commitTransaction InvalidTxnStateException/m,
     "abort-for-offsets": /^sendOffsetsToTransaction CommitFailedException[^]*^aborted/m,
   },
 };

@@ -55,7 +55,7 @@ const CHOICES: Partial<Record<`${StateName}/${FaultName}`, Choice>> = {
   "steady/dependency-down": { name: "dependency-down", isDefault: true, durationMs: "outage" },
   "steady/dependency-slow": { name: "dependency-slow" },
   "steady/http-401": { name: "http-401", isDefault: true, durationMs: BRIEF_MS },
-  "steady/http-429": { name: "http-429" },
+  "steady/http-429": { name: "http-429", isDefault: true, durationMs: BRIEF_MS },
   "steady/http-500": { name: "http-500" },
 
   "waiting/kill": {

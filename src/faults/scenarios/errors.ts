@@ -1,5 +1,5 @@
 // Scenarios with an error that the client library does not retry, so that the application's own error path runs.
-import { isKillable, partitionOf, WRITES } from "../steps/steps.ts";
+import { FETCHES, isKillable, partitionOf, rebalance, WRITES } from "../steps/steps.ts";
 import type { Scenario } from "../model/types.ts";
 
 /** The size of a transaction marker. The topic must go on accepting those, or a transaction could never end. */
@@ -22,6 +22,41 @@ export const ABORTED_TRANSACTION: Scenario = {
       run.log(`${subject} came just after its consumer had been removed from the group.`);
     else run.skip(`${subject} names no member of a group, so no rebalance can fail it.`);
     await run.allowTrafficUntilServed(commit);
+  },
+};
+
+export const COMMIT_IN_REBALANCE: Scenario = {
+  ...ABORTED_TRANSACTION,
+  description: "An offset commit fails with REBALANCE_IN_PROGRESS, and the group rebalances.",
+  apis: ["OffsetCommit"],
+  needs: ["requests", "admin", "application"],
+  async play(run, commit) {
+    const [group = ""] = commit.groups;
+    // Only a member of the classic protocol announces a session timeout.
+    if (run.timeouts().sessionMs === 0 || !run.groups().some(({ name }) => name === group)) {
+      run.skip("Only a member of a group with the classic protocol gets that error.");
+      return;
+    }
+    await run.failRequest(commit, { action: "error", error: "REBALANCE_IN_PROGRESS" });
+    run.log(
+      `An offset commit of group ${JSON.stringify(group)} failed with REBALANCE_IN_PROGRESS.`,
+    );
+    await rebalance(run, group);
+  },
+};
+
+export const READ_REJECTION: Scenario = {
+  description: "For three seconds, the fetches of a topic fail with TOPIC_AUTHORIZATION_FAILED.",
+  apis: FETCHES,
+  needs: ["requests", "application"],
+  isFatal: true,
+  isExplored: false,
+  appliesTo: isKillable,
+  async play(run, { api, topic, clientId }) {
+    const error = "TOPIC_AUTHORIZATION_FAILED";
+    run.log(`The fetches of ${topic} failed with ${error}.`);
+    const sender = clientId ?? undefined;
+    await run.failRequestsFor(3_000, [{ api, topic, clientId: sender, action: "error", error }]);
   },
 };
 

@@ -1,5 +1,12 @@
 // Scenarios in which the cluster forgets a client, as it does after the client has been idle for long.
-import { FETCHES, forServices, partitionOf, RETRY_WAIT_MS, WRITES } from "../steps/steps.ts";
+import {
+  FETCHES,
+  forServices,
+  isKillable,
+  partitionOf,
+  RETRY_WAIT_MS,
+  WRITES,
+} from "../steps/steps.ts";
 import type { TriggerApi } from "../model/fault-target.ts";
 import type { Scenario } from "../model/types.ts";
 
@@ -58,6 +65,8 @@ export const TRANSACTION_TIMEOUT: Scenario = {
   estimatedMs: 2_000,
   apis: ["EndTxn"],
   needs: ["admin"],
+  isFatal: true,
+  isDefault: isKillable,
   // An exploration has this as an outcome of each request in a transaction.
   isExplored: false,
   // The error is fatal for most clients, and only a service is restarted.

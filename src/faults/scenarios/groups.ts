@@ -14,6 +14,7 @@ import {
   describeCommit,
   HEARTBEAT_MS,
   HEARTBEATS,
+  isKillable,
   isPipeline,
   partitionOf,
   rebalance,
@@ -55,8 +56,8 @@ export const REBALANCE_STORM: Scenario = {
   stage: "restarting",
   apis: HEARTBEATS,
   needs: ["admin"],
-  // A pipeline gets revocation instead.
-  isDefault: (situation) => !isPipeline(situation),
+  // A pipeline gets revocation instead, and a service that may be killed gets group-events.
+  isDefault: (situation) => !isPipeline(situation) && !isKillable(situation),
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
     for (let count = 0; count < REBALANCE_COUNT && !(await run.isCancelled()); count += 1) {

@@ -4,6 +4,7 @@ import {
   crashCoordinator,
   FETCHES,
   forServices,
+  isKillable,
   killLeader,
   partitionOf,
   writeOrFetch,
@@ -78,6 +79,30 @@ export const FAILOVER_OUTAGE: Scenario = {
   play: (run) => keepAllDown(run, KAFKA_FAILOVER_MS),
 };
 
+export const START_IN_OUTAGE: Scenario = {
+  description:
+    "An instance starts while all nodes are down, and they stay so as in failover-outage.",
+  estimatedMs: KAFKA_FAILOVER_MS + 2 * RESTART_MS,
+  stage: "restarting",
+  apis: [...WRITES, ...FETCHES],
+  needs: ["processes", "application"],
+  isDefault: isKillable,
+  appliesTo: isKillable,
+  async play(run, first) {
+    // The instance may become ready only with the brokers, so the outage ends by itself.
+    const down = Promise.withResolvers<boolean>();
+    const restart = run.restartApplication(first, () =>
+      crashAll(run).then(() => down.resolve(true)),
+    );
+    const endOutage = async (): Promise<void> => {
+      if (!(await down.promise)) return;
+      await stayDown(run, KAFKA_FAILOVER_MS);
+      await run.inject({ kind: "start", nodes: ["all"] });
+    };
+    await Promise.all([restart.finally(() => down.resolve(false)), endOutage()]);
+  },
+};
+
 export const LONG_OUTAGE: Scenario = {
   description: "All nodes crash, and stay down for the length of an outage.",
   estimatedMs: (outageMs) => outageMs + 2 * RESTART_MS,
@@ -113,8 +138,16 @@ async function keepDown(
 }
 
 async function keepAllDown(run: ScenarioRun, durationMs: number): Promise<void> {
+  await crashAll(run);
+  await stayDown(run, durationMs);
+}
+
+async function crashAll(run: ScenarioRun): Promise<void> {
   await run.inject({ kind: "kill", nodes: ["all"] });
   run.log("All nodes crashed.");
+}
+
+async function stayDown(run: ScenarioRun, durationMs: number): Promise<void> {
   // Unlike `wait`, this ends when the run does.
   await run.failRequestsFor(durationMs, []);
   if (!(await run.isCancelled())) run.log(`They stayed down for ${durationMs} ms.`);

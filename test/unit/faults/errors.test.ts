@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { FeedControl } from "../../../src/faults/model/application.ts";
+import type { ApplicationControl, FeedControl } from "../../../src/faults/model/application.ts";
 import { playScenario } from "../../../src/faults/play.ts";
 import { SCENARIOS } from "../../../src/faults/scenarios/table.ts";
 import type { TargetSession } from "../../../src/faults/model/fault-target.ts";
@@ -19,6 +19,7 @@ async function play(
   target: FakeTarget,
   feedTopic = "inputs",
   writes: WriteSummary = REJECTED,
+  control: Partial<ApplicationControl> = {},
 ): Promise<string> {
   const instant = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
   const next: TargetSession["next"] = async (query) =>
@@ -29,6 +30,7 @@ async function play(
       ...target.application,
       feed: { topic: feedTopic } as FeedControl,
       writes: new Map([["worker#2", writes]]),
+      ...control,
     },
     log: (sentence: string, isSkipped = false) => {
       if (isSkipped) target.calls.push(sentence);
@@ -39,6 +41,36 @@ async function play(
   await playing;
   return target.calls.join(" | ");
 }
+
+test.for<[string, number, string, RegExp]>([
+  ["rejects the commit of a classic member", 45_000, "billing", /error 0 \| \S+"rebalance"/],
+  ["spares a member of the consumer protocol", 0, "billing", /^[^|]+\| Only a member/],
+  ["spares a consumer that assigns its partitions", 45_000, "other", /^[^|]+\| Only a member/],
+])("commit-in-rebalance %s", async ([, sessionMs, name, expected]) => {
+  const control = {
+    timeouts: () => ({ recoveryMs: 0, stepMs: 0, sessionMs }),
+    groups: () => [{ name, commitApis: [] }],
+  };
+  const target = new FakeTarget(["OffsetCommit"]);
+  expect(await play("commit-in-rebalance", target, "inputs", REJECTED, control)).toMatch(expected);
+});
+
+test("read-rejection denies the topic only to the client that has fetched it", async () => {
+  expect(await play("read-rejection", new FakeTarget(["Fetch"]))).toMatch(
+    /"topic":"orders","clientId":"app".*TOPIC_AUTHORIZATION_FAILED.* for 3000 ms/,
+  );
+});
+
+test("start-in-outage starts the nodes although the instance waits for them to become ready", async () => {
+  const target = new FakeTarget(["Fetch"]);
+  const instanceAt: ApplicationControl["instanceAt"] = async (port) => ({
+    ...(await target.application.instanceAt(port))!,
+    resume: () => new Promise((ready) => setTimeout(() => ready(null), 60_000)),
+  });
+  expect(await play("start-in-outage", target, "inputs", REJECTED, { instanceAt })).toMatch(
+    /SIGTERM.*"kill".*for 9000 ms.*"start".*end of the fault$/,
+  );
+});
 
 describe("record-too-large", () => {
   test("lowers the limit for one write only, and does not restart a process that falls silent", async () => {

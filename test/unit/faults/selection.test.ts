@@ -58,7 +58,7 @@ describe("selectScenarios", () => {
   });
 
   test.for<[Situation["sink"], string[]]>([
-    [null, ["rebalance-storm"]],
+    [null, []],
     ["topic", ["revocation"]],
     ["other", ["revocation", "application-crash-after-early-commit"]],
   ])("aims at the commits of a pipeline whose sink is %s", ([sink, expected]) => {
@@ -66,7 +66,7 @@ describe("selectScenarios", () => {
       { isService: true, survivesKill: true, hasTopicFeed: true, sink },
       "default",
     );
-    expect(names.filter((name) => /rebalance|revocation|early/.test(name))).toEqual(expected);
+    expect(names.filter((name) => /storm|revocation|early/.test(name))).toEqual(expected);
   });
 
   test("leaves the quick scenarios out that do not apply", () => {
