@@ -13,7 +13,7 @@ import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
 import type { CallTrigger, DependencyFault, DependencyStep } from "./model/plan.ts";
 import { isWrite, rankOf } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
-import { definitionOf, protocolOfError } from "./table.ts";
+import { definitionOf, isOutage, protocolOfError } from "./table.ts";
 import type { CallSummary, OperationSummary } from "./model/traffic-summary.ts";
 
 /** How often a wait for a call checks whether the run is ending, and whether input is in flight. */
@@ -61,7 +61,7 @@ export async function playOutcome(
     );
     return true;
   }
-  const isRepeated = sustain !== undefined && fault.kind !== "dependency-down";
+  const isRepeated = sustain !== undefined && !isOutage(fault);
   return playDependencyStep(
     { trigger, fault, ...(isRepeated && { repeatMs: 0 }) },
     context,
@@ -174,7 +174,8 @@ function obstacleTo(
   if (summary.isSilent && ON_RESPONSES.has(fault.kind))
     return `${endpoint} has sent no response that could be lost or late.`;
   const { protocol } = summary;
-  const error = "error" in fault ? fault.error : undefined;
+  const action = definitionOf(fault).action(fault);
+  const error = "error" in action ? action.error : undefined;
   if (error === undefined || protocol === protocolOfError(error)) return null;
   return `${endpoint} speaks ${protocol}, which has no error ${error}.`;
 }
@@ -277,7 +278,7 @@ function describe({ fault, repeatMs, sameInput }: DependencyStep, call: Dependen
   const predicate = definitionOf(fault).predicate(fault);
   const subject =
     call.endpoint === SCHEMA_REGISTRY ? "schema registry" : `dependency ${call.endpoint}`;
-  if (fault.kind === "dependency-down") return `The ${subject} ${predicate}`;
+  if (isOutage(fault)) return `The ${subject} ${predicate}`;
   if (repeatMs === undefined) return `One ${operation}call to ${call.endpoint} ${predicate}`;
   const limit = sameInput === true && call.inputs.length > 0 ? " with one id" : "";
   return `Each ${operation}call to ${call.endpoint}${limit} ${predicate}`;

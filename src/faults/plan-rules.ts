@@ -10,7 +10,13 @@ import {
   type ScenarioStep,
   type Trigger,
 } from "./model/plan.ts";
-import { isApplicationFault, isExpiryFault, isRelativeFault, isRequestFault } from "./table.ts";
+import {
+  isApplicationFault,
+  isExpiryFault,
+  isOutage,
+  isRelativeFault,
+  isRequestFault,
+} from "./table.ts";
 import { TRIGGER_APIS, type TriggerApi } from "./model/fault-target.ts";
 
 /** The APIs whose requests can fail for one partition and succeed for the others. */
@@ -77,7 +83,7 @@ function stateProblemOf(step: ScenarioStep): string | null {
 function dependencyProblemOf({ fault, repeatMs, sameInput }: DependencyStep): string | null {
   if (repeatMs === undefined)
     return sameInput === true ? '"sameInput" limits the repetitions. Add "repeatMs".' : null;
-  return fault.kind === "dependency-down" || fault.kind === "dependency-hang"
+  return isOutage(fault) || fault.kind === "dependency-hang"
     ? `${fault.kind} lasts for its "ms". Remove "repeatMs".`
     : null;
 }

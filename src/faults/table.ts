@@ -4,7 +4,7 @@
 import * as z from "zod";
 import { diskRule } from "../base/disk-fault-schema.ts";
 import { ACTION_NAMES } from "../intercept/faults/actions.ts";
-import type { CallRule, DependencyProtocol } from "./model/dependency.ts";
+import { type CallRule, type DependencyProtocol, READ_ONLY } from "./model/dependency.ts";
 import { selector } from "./fault-schemas.ts";
 import {
   type ApplicationFaultKind,
@@ -358,6 +358,16 @@ export const DEPENDENCY_FAULTS: {
     action: ({ error }) => ({ action: "down", error }),
     predicate: ({ error }) => (error === undefined ? "was down" : `shut down with ${error}`),
   },
+  "dependency-failover": {
+    schema: { ms: count },
+    action: () => ({ action: "demote", error: READ_ONLY, closesAtEnd: true }),
+    predicate: () => "failed over, and its old connections were read-only until it closed them",
+  },
+  "dependency-read-only": {
+    schema: { ms: count },
+    action: () => ({ action: "demote", error: READ_ONLY, closesAtEnd: false }),
+    predicate: () => "failed over, and its old connections stayed open and read-only",
+  },
   "dependency-slow": {
     schema: { ms: count },
     action: ({ ms }) => ({ action: "delay-response", ms }),
@@ -414,6 +424,11 @@ export function definitionOf({
   kind,
 }: DependencyFault): DependencyFaultDefinition<DependencyFault> {
   return DEPENDENCY_FAULTS[kind];
+}
+
+/** Whether a fault acts on the dependency as a whole, from its first hit on, and not on single calls. */
+export function isOutage(fault: DependencyFault): boolean {
+  return ["down", "demote"].includes(definitionOf(fault).action(fault).action);
 }
 
 /** Returns the protocol that has the `error` of a fault on a dependency. */

@@ -15,6 +15,8 @@ const FOLDER = "test-results/relays";
 const SOFTWARE = `${FOLDER}/software`;
 const INSERT = "insert into orders values ($1)";
 const DEADLOCK: CallRule = { times: 1, fault: { action: "error", error: "40P01" } };
+const FAILOVER: CallRule = { fault: { action: "demote", error: "25006", closesAtEnd: true } };
+const READ_ONLY: CallRule = { fault: { action: "demote", error: "25006", closesAtEnd: false } };
 const id = (input: number) => String(FIRST_ID + input);
 
 beforeAll(() => installCopy("test/field/relays", FOLDER, ["postgres", "redis"]));
@@ -131,6 +133,99 @@ describe("PostgreSQL", () => {
     await client.query("select 1");
     await expect(client.query(INSERT, [id(0)])).rejects.toMatchObject({ code: "57P01" });
     expect([await stored(), statements().at(-1)]).toEqual([[], `INSERT [0] 57P01 ${action} none`]);
+  });
+
+  test("a failover makes the open connections read-only, spares new ones, and closes the old ones at its end", async () => {
+    const { client, connect, relays, stored, statements } = await start();
+    const idle = await connect();
+    const failure = new Promise((resolve) => idle.once("error", resolve));
+    const rule = relays.add({ input: "any", ...FAILOVER });
+    await expect(client.query(INSERT, [id(0)])).rejects.toMatchObject({ code: "25006" });
+    await expect(idle.query(INSERT, [id(0)])).rejects.toMatchObject({ code: "25006" });
+    await client.query("select 1");
+    const fresh = await connect();
+    await fresh.query(INSERT, [id(1)]);
+    rule.end();
+    expect(await failure).toMatchObject({ severity: "FATAL", code: "57P01" });
+    await fresh.query(INSERT, [id(2)]);
+    expect(await stored()).toEqual([1, 2]);
+    expect(statements().slice(1, 4)).toEqual([
+      "INSERT [0] 25006 error none",
+      "SELECT [] 00000 applied",
+      "INSERT [1] 00000 applied",
+    ]);
+  });
+
+  test("a read-only connection responds like one to a server that is read-only", async () => {
+    const { client, connect, relays, query } = await start();
+    await query(
+      "create function add() returns void language sql as 'insert into orders values (1)'",
+    );
+    const script: (string | pg.QueryConfig)[] = [
+      "show transaction_read_only",
+      { text: "select current_setting($1)", values: ["transaction_read_only"] },
+      { name: "add", text: INSERT, values: [1] },
+      "select add()",
+      "with added as (insert into orders values (1) returning id) select * from added",
+      { text: "select * from orders where id = $1 for update", values: [1] },
+      "copy orders from stdin",
+      "select 1; truncate orders",
+      `select length('${"x".repeat(3_000_000)}'), current_setting('transaction_read_only')`,
+      "begin isolation level serializable",
+      "savepoint first",
+      { name: "add", text: INSERT, values: [1] },
+      "select 1",
+      { text: "select $1::int", values: [1] },
+      "rollback to first",
+      "delete from orders",
+      "commit",
+      "",
+      "reset all",
+      "discard all",
+      "insert into orders values (1)",
+    ];
+    const play = async (each: pg.Client) => {
+      const results: unknown[] = [];
+      each.on("notice", ({ message }) => results.push(message));
+      for (const statement of script) {
+        const result = await each.query(statement).then(
+          ({ command, rows }) => ({ command, rows }),
+          (error: unknown) => ({ code: (error as pg.DatabaseError).code, text: String(error) }),
+        );
+        results.push(result);
+      }
+      return results;
+    };
+    const rule = relays.add(READ_ONLY);
+    await client.query("select 1");
+    rule.end();
+    const actual = await play(client);
+    await query("alter database postgres set default_transaction_read_only = on");
+    expect(actual).toEqual(await play(await connect()));
+    expect(actual.at(-1)).toMatchObject({ code: "25006" });
+  });
+
+  test("a failover reaches into an open transaction, and into one that begins as READ WRITE", async () => {
+    const { client, relays, stored } = await start();
+    await client.query("begin");
+    await client.query(INSERT, [id(0)]);
+    relays.add(READ_ONLY);
+    await expect(client.query(INSERT, [id(1)])).rejects.toMatchObject({ code: "25006" });
+    await client.query("rollback");
+    await client.query("begin read write");
+    await expect(client.query(INSERT, [id(2)])).rejects.toMatchObject({ code: "25006" });
+    expect(await stored()).toEqual([]);
+  });
+
+  test("a failover leaves the server's session writable, for a pooler's next client", async () => {
+    const { client, relays, stored } = await start();
+    relays.add(READ_ONLY);
+    await client.query("select $1::int", [1]);
+    await client.query("select 1");
+    const { rows } = await client.query("select name from pg_prepared_statements");
+    // The relay passes on a statement that it does not know as it is.
+    await client.query(`explain analyze insert into orders values (${id(0)})`);
+    expect([rows, await stored()]).toEqual([[], [0]]);
   });
 
   test("a COMMIT or an auto-committed statement whose response is lost has taken effect", async () => {

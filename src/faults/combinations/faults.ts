@@ -208,6 +208,14 @@ export const FAULTS = {
       { lasts: true },
     ),
   },
+  "dependency-failover": {
+    clause: "a database fails over, and its old connections are read-only until it closes them",
+    ...onCalls({ postgresql: { kind: "dependency-failover", ms: 0 } }, { lasts: true }),
+  },
+  "dependency-read-only": {
+    clause: "a database fails over, and its old connections stay open and read-only",
+    ...onCalls({ postgresql: { kind: "dependency-read-only", ms: 0 } }, { lasts: true }),
+  },
   "dependency-slow": {
     clause: "each response of a dependency takes a second",
     ...onCalls(anyProtocol({ kind: "dependency-slow", ms: SLOW_RESPONSE_MS }), { lasts: true }),

@@ -53,6 +53,8 @@ const CHOICES: Partial<Record<`${StateName}/${FaultName}`, Choice>> = {
     durationMs: 0,
   },
   "steady/dependency-down": { name: "dependency-down", isDefault: true, durationMs: "outage" },
+  "steady/dependency-failover": { name: "dependency-failover", isDefault: true },
+  "steady/dependency-read-only": { name: "dependency-read-only" },
   "steady/dependency-slow": { name: "dependency-slow" },
   "steady/http-401": { name: "http-401", isDefault: true, durationMs: BRIEF_MS },
   "steady/http-429": { name: "http-429", isDefault: true, durationMs: BRIEF_MS },

@@ -4,6 +4,9 @@ import type { HeldCall } from "./fault-target.ts";
 /** The name of the run's schema registry as a dependency. No other dependency can have a name with spaces. */
 export const SCHEMA_REGISTRY = "the schema registry";
 
+/** The SQLSTATE of a write on a connection that a failover has made read-only. */
+export const READ_ONLY = "25006";
+
 /** The protocol in which a relay reads the calls to a dependency. With `tcp`, it knows only who is sending. */
 export type DependencyProtocol = "tcp" | "http" | "postgresql";
 
@@ -53,9 +56,19 @@ export interface CallRule extends CallFilter {
    * them that error, as a server does when it shuts down. The dependency goes down at
    * the first call that matches. The hits are the calls in flight, and each new connection as the operation `connect`.
    *
+   * `demote` makes the connections to PostgreSQL read-only that are open at the first call that matches, beginning with that
+   * call. Later connections work. With `closesAtEnd`, the old ones get `57P01` when the rule ends.
+   *
    * A call that cannot get an error does not match: `BEGIN` cannot deadlock, and TCP has no errors.
    */
-  readonly fault: CallAction | { readonly action: "down"; readonly error?: string | undefined };
+  readonly fault:
+    | CallAction
+    | { readonly action: "down"; readonly error?: string | undefined }
+    | {
+        readonly action: "demote";
+        readonly error: typeof READ_ONLY;
+        readonly closesAtEnd: boolean;
+      };
   /** The number of calls that get the fault. Default: all. */
   readonly times?: number | undefined;
 }

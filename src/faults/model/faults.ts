@@ -146,6 +146,8 @@ export type DependencyFaultKind = `dependency-${
   | "error"
   | "error-after-effect"
   | "down"
+  | "failover"
+  | "read-only"
   | "slow"
   | "hang"}`;
 

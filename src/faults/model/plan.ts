@@ -101,6 +101,8 @@ export type DependencyFault =
   | { readonly kind: "dependency-error" | "dependency-error-after-effect"; readonly error: string }
   /** All connections are reset for `ms`. With `error`, PostgreSQL's get that error first. */
   | { readonly kind: "dependency-down"; readonly ms: number; readonly error?: string | undefined }
+  /** PostgreSQL's open connections become read-only, and new ones work. Only a `failover` closes the old ones, after `ms`. */
+  | { readonly kind: "dependency-failover" | "dependency-read-only"; readonly ms: number }
   /** The response is delayed by `ms`. */
   | { readonly kind: "dependency-slow"; readonly ms: number }
   /** The call waits for `ms` before it has any effect. */

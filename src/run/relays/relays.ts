@@ -145,6 +145,9 @@ export class DependencyRelays implements DependencyControl {
       },
       ruleFor: (request) => this.#rules.find((rule) => rule.matches(name, request, numberOf)),
       goDown: (rule) => this.#goDown(rule),
+      demote: (rule) => {
+        for (const [session, each] of this.#sessions) if (each === name) session.demote(rule);
+      },
       nextCallId: () => (this.#callCount += 1),
       record: (event) => this.#record(event),
     };

@@ -21,7 +21,7 @@ export class Rule implements ActiveRule {
     this.#rule = rule;
     this.#clock = clock;
     this.#onEnd = onEnd;
-    this.#remaining = rule.times ?? Infinity;
+    this.#remaining = rule.fault.action === "demote" ? 1 : (rule.times ?? Infinity);
   }
 
   get isEnded(): boolean {
@@ -82,6 +82,7 @@ export class Rule implements ActiveRule {
   /** Whether a real server could do this to the call (rule `real-faults`). */
   #suits(request: Request): boolean {
     const { fault } = this;
+    if (fault.action === "demote") return request.toReadOnly !== undefined;
     if (fault.action === "error") return request.failure?.(fault.error) !== undefined;
     if (fault.action !== "error-after-effect") return true;
     return request.failure?.(fault.error)?.kind === "farewell";

@@ -1,8 +1,10 @@
 import type { Address } from "../../base/address.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
+import { READ_ONLY } from "../../faults/model/dependency.ts";
 import type { DependencyCallEvent } from "../../timeline/run-events.ts";
 import type { RelayedConnection, Route, Segment } from "../../kit/wire/tcp-relay.ts";
 import type { Call, Failure, Framer, Link, Protocol, Request } from "./protocols/protocol.ts";
+import { SHUTDOWN } from "./protocols/postgresql/outcomes.ts";
 import type { Rule } from "./rule.ts";
 import { TCP } from "./protocols/tcp.ts";
 
@@ -22,6 +24,8 @@ export interface Endpoint {
   ruleFor(request: Request): Rule | undefined;
   /** Takes down all connections of the dependencies that the rule covers. */
   goDown(rule: Rule): void;
+  /** Makes all open connections of this dependency read-only. */
+  demote(rule: Rule): void;
   nextCallId(): number;
   record(event: DependencyCallEvent): void;
 }
@@ -61,6 +65,8 @@ export class Session implements Link {
   /** The calls whose complete responses those timers hold. They are recorded when the client gets them. */
   readonly #delayed = new Set<OpenCall>();
   #pause: Timer | undefined;
+  /** The rule that has made the connection read-only. It stays so when the rule has ended. */
+  #demotion: Rule | undefined;
   #protocol = TCP;
   /** Null until either side has sent. */
   #framer: Framer | null = null;
@@ -163,16 +169,21 @@ export class Session implements Link {
   }
 
   /** Closes the connection, as the dependency does when it goes down. */
-  goDown(rule: Rule): void {
+  goDown(rule: Rule, error = errorOf(rule)): void {
     if (this.#state === "closed") return;
     for (const call of this.#calls) if (call.rule === undefined) this.#hit(rule, call);
-    const error = errorOf(rule);
     const bytes = error === undefined ? undefined : this.#framer?.farewell?.(error);
     if (bytes === undefined) this.#reset();
     else this.#hangUp(bytes, error ?? null);
   }
 
+  demote(rule: Rule): void {
+    this.#demotion = rule;
+  }
+
   onRuleEnded(rule: Rule, stalled: "release" | "discard"): void {
+    if (rule === this.#demotion && "closesAtEnd" in rule.fault && rule.fault.closesAtEnd)
+      this.goDown(rule, SHUTDOWN);
     if (!this.#stalls.has(rule)) return;
     if (stalled === "discard") this.#reset();
     this.#stalls.delete(rule);
@@ -240,6 +251,7 @@ export class Session implements Link {
     const { action } = rule.fault;
     const failure = action === "error" ? failureOf(call) : undefined;
     if (action === "stall") this.#stalls.add(rule);
+    if (action === "demote") this.#endpoint.demote(rule);
     if (action === "down") {
       this.#fail(call);
       if (!wasDown) this.#endpoint.goDown(rule);
@@ -247,7 +259,7 @@ export class Session implements Link {
     else if (failure?.kind === "farewell") {
       this.#state = "closing";
       if (this.#oldest() === call) this.#fail(call);
-    } else this.#forward(call, failure?.bytes ?? bytes);
+    } else this.#forward(call, bytes, failure?.bytes);
   }
 
   #respondTo(call: OpenCall, bytes: Buffer): void {
@@ -261,9 +273,9 @@ export class Session implements Link {
     this.#connection.responses.push(bytes);
   }
 
-  #forward(call: OpenCall, bytes: Buffer): void {
+  #forward(call: OpenCall, bytes: Buffer, substitute?: Buffer): void {
     call.isSent = this.#stalls.size === 0;
-    this.send(bytes);
+    this.send(substitute ?? (this.#demotion && call.request.toReadOnly?.()) ?? bytes);
   }
 
   #hit(rule: Rule, call: OpenCall): void {
@@ -336,9 +348,16 @@ export class Session implements Link {
       clientPort: this.#clientPort,
       startMs: call.startMs,
       ...(abandonedMs === undefined ? { status } : { status: null, abandonedMs }),
-      fault: call.rule?.fault.action ?? null,
+      fault: this.#faultOf(call, status),
       effect: call.result?.effect ?? (call.isSent ? "unknown" : "none"),
     });
+  }
+
+  /** A demotion is a fault only for the calls that it fails. */
+  #faultOf({ rule }: OpenCall, status: string | null): DependencyCallEvent["fault"] {
+    if (rule !== undefined && rule.fault.action !== "demote") return rule.fault.action;
+    if (status === READ_ONLY && this.#demotion?.isEnded === false) return "error";
+    return rule !== undefined && (status === null || status === SHUTDOWN) ? "down" : null;
   }
 }
 

@@ -43,6 +43,10 @@ describe("parsePlan", () => {
       'Add "repeatMs"',
       [{ trigger: { endpoint: "db" }, fault: { kind: "dependency-reset" }, sameInput: true }],
     ],
+    [
+      'dependency-failover lasts for its "ms"',
+      [{ trigger: { endpoint: "db" }, fault: { kind: "dependency-failover", ms: 1 }, repeatMs: 1 }],
+    ],
     ['Add "endpoint"', [{ scenario: "dependency-error", operation: "INSERT" }]],
     ['Remove "group"', [{ trigger: { ...write, group: "g" }, fault: heal }]],
     ['"failover" refers to a request', [{ fault: heal, until: "failover" }]],

@@ -1,5 +1,5 @@
 // Chooses the advice for a record that did not arrive. If the facts support no specific change, the fix is empty.
-import { SCHEMA_REGISTRY } from "../../../faults/model/dependency.ts";
+import { READ_ONLY, SCHEMA_REGISTRY } from "../../../faults/model/dependency.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
 import type { ClientChange, Fix, GeneralChange } from "../results/cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
@@ -103,7 +103,8 @@ function fixOfDrop(evidence: Evidence, facts: NonDelivery): Fix {
   return clientFix(evidence, clientId, lacksAcks ? ["acks-all"] : [], "wait-for-ack");
 }
 
-function fixOfStall({ ending, stalls = [] }: NonDelivery): Fix {
+function fixOfStall({ ending, error, stalls = [] }: NonDelivery): Fix {
+  if (error === READ_ONLY && ending === "looping") return generalFix("discard-read-only");
   const hasEnded = ending === "silent" && stalls.every(({ downNode }) => downNode === undefined);
   return hasEnded ? generalFix("resume-or-exit") : generalFix();
 }

@@ -149,6 +149,7 @@ export type GeneralChange =
   | "state-with-offsets"
   | "handle-tombstones"
   | "resume-or-exit"
+  | "discard-read-only"
   | "upgrade";
 
 /** The changes that prevent a finding. src/audit/report/advice/advice-table.ts has the words for each. */

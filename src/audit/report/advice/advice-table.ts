@@ -389,6 +389,9 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
     "When a consumer, a producer or its thread ends at an error or stays paused, replace it, or exit so that the process is restarted. " +
     "Otherwise it must be restarted from outside: if a liveness probe does that, mark this finding as known. " +
     "If the process is only slow, raise --recovery-timeout.",
+  "discard-read-only":
+    "After a failover, a pooled connection can stay alive on a server that has become read-only, so each retry on it fails. " +
+    "Discard a connection that gets 25006, or let the pool's check discard one for which SHOW transaction_read_only returns on. Then retry on a new one.",
   upgrade: "Upgrade the client library to a version with the fix.",
 };
 

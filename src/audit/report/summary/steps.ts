@@ -110,6 +110,8 @@ const FAULT_TITLES: Readonly<Record<FaultName, string>> = {
   "dependency-flaky": "Some calls fail",
   "dependency-lost-response": "A call's response is lost",
   "dependency-down": "A dependency is down",
+  "dependency-failover": "A database fails over",
+  "dependency-read-only": "Old connections stay read-only",
   "dependency-slow": "A dependency is slow",
   "http-401": "Calls get 401",
   "http-429": "Calls get 429",

@@ -37,6 +37,8 @@ export interface Request {
   readonly followsInput?: boolean;
   /** Returns how this call gets an error, or undefined if a real server could not give it. */
   failure?(error: string): Failure | undefined;
+  /** Returns the bytes to send in place of the call's, with which the server rejects its writes. The caller must send them. */
+  readonly toReadOnly?: (() => Buffer) | undefined;
 }
 
 export type Failure =

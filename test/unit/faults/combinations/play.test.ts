@@ -414,11 +414,11 @@ test("schema-registry-error restarts each caller, and fails only the registry", 
 test("each state hits with each fault that it does not rule out", async () => {
   const all = Object.keys(TRIGGER_APIS) as TriggerApi[];
   const failed: string[] = [];
-  for (const [scenario, { isForSchemaRegistry }] of COMBINATIONS) {
+  for (const [scenario, { isForSchemaRegistry, fault }] of COMBINATIONS) {
     if (isForSchemaRegistry) continue;
     const step = { scenario, durationMs: 0 };
     const { hasPlayed, calls } = await play(step, [...all, ...all, ...all, ...all], {
-      protocol: "http",
+      protocol: fault.outcomes !== undefined && !fault.outcomes.http ? "postgresql" : "http",
     });
     if (!hasPlayed || calls.includes("skip")) failed.push(`${scenario}: ${calls}`);
   }

@@ -10,6 +10,8 @@ export const TERMINATED = fatal(SHUTDOWN, "terminating connection due to adminis
 /** The error that a new connection gets. */
 export const SHUTTING_DOWN = fatal("57P03", "the database system is shutting down");
 export const DEADLOCK_DETECTED = errorResponse("ERROR", DEADLOCK, "deadlock detected");
+/** The ParameterStatus with which a server reports that it has become read-only. */
+export const READ_ONLY_STATUS = encode("S", "default_transaction_read_only\0on\0");
 
 /**
  * A portal that does not exist. For a deadlock, the server is told to run it in place of the statement. So the server

@@ -1,6 +1,7 @@
 import { type Link, MAX_BUFFERED_BYTES, type Request } from "../protocol.ts";
 import { binaryValuesIn, type Fragment, HEADER_BYTES, stringAt } from "./messages.ts";
 import { DEADLOCK, FAILING_EXECUTE, failingQuery, SHUTDOWN, TERMINATED } from "./outcomes.ts";
+import { readOnlyOf } from "./read-only.ts";
 import type { Responses, RoundTrip } from "./responses.ts";
 import { type Statement, statementsIn, UNKNOWN_STATEMENT } from "./sql.ts";
 
@@ -26,6 +27,7 @@ class Batch {
     terminator: null,
     isQuery: false,
     isCopyData: false,
+    ownResponseTypes: "",
   };
   readonly inputs = new Set<number>();
   /** Whether its transaction had inputs before it. */
@@ -33,6 +35,7 @@ class Batch {
   /** Null once its start has been sent. */
   held: Buffer[] | null = [];
   heldBytes = 0;
+  first: Statement | null = null;
   /** The statement that names the call: a `COMMIT`, or else the first that can deadlock, or else the last. */
   main: Statement | null = null;
   /** The first held message that can deadlock, and what takes its place then. */
@@ -144,6 +147,7 @@ export class Requests {
     const batch = this.#batch;
     const isCommit = statement.operation === "COMMIT";
     const isMainFixed = batch.main?.operation === "COMMIT" || batch.main?.canDeadlock === true;
+    batch.first ??= statement;
     if (isCommit || !isMainFixed) batch.main = statement;
     this.#carry(inputs);
     if (!isCommit) return;
@@ -193,10 +197,10 @@ export class Requests {
   }
 
   #begin(): void {
-    const { trip, held, main, victim, inputs, followsInput } = this.#batch;
+    const { trip, held, first, main, victim, inputs, followsInput } = this.#batch;
     const messages = held ?? [];
     this.#batch.held = null;
-    if (main === null) {
+    if (first === null || main === null) {
       this.#link.send(Buffer.concat(messages));
       return;
     }
@@ -206,8 +210,9 @@ export class Requests {
       const substitute = messages.with(victim.index, victim.substitute());
       return { kind: "substitute", bytes: Buffer.concat(substitute) };
     };
+    const toReadOnly = readOnlyOf(trip, first.operation, messages);
     const request = { operation: main.operation, inputs: [...inputs], followsInput, failure };
-    trip.call = this.#link.begin(request, Buffer.concat(messages));
+    trip.call = this.#link.begin({ ...request, toReadOnly }, Buffer.concat(messages));
   }
 }
 

@@ -1,7 +1,7 @@
 import type { CallEffect } from "../../../../timeline/run-events.ts";
 import type { Call, Link } from "../protocol.ts";
 import { decodeError, type Fragment, HEADER_BYTES, stringAt } from "./messages.ts";
-import { DEADLOCK, DEADLOCK_DETECTED, MISSING_PORTAL } from "./outcomes.ts";
+import { DEADLOCK, DEADLOCK_DETECTED, MISSING_PORTAL, READ_ONLY_STATUS } from "./outcomes.ts";
 
 const SUCCESS = "00000";
 
@@ -14,6 +14,8 @@ export interface RoundTrip {
   terminator: "sync" | "flush" | null;
   isQuery: boolean;
   isCopyData: boolean;
+  /** The types of the outstanding responses to messages that the relay has added. The client must not get them. */
+  ownResponseTypes: string;
 }
 
 /** Matches a server's messages to the round trips, which it serves in order. */
@@ -59,6 +61,7 @@ export class Responses {
   }
 
   read({ type, bytes, isFirst, isLast }: Fragment): void {
+    if (this.#takeOwnResponse(type)) return;
     if (type === "E" && isFirst) this.#onError(bytes, isLast);
     else this.#unsent.push(bytes);
     if (!isLast) return;
@@ -73,6 +76,14 @@ export class Responses {
   flush(): void {
     this.#link.respond(Buffer.concat(this.#unsent), this.#trips[0]?.call);
     this.#unsent = [];
+  }
+
+  #takeOwnResponse(type: string): boolean {
+    const [trip] = this.#trips;
+    if (trip?.ownResponseTypes.startsWith(type) !== true) return false;
+    trip.ownResponseTypes = trip.ownResponseTypes.slice(1);
+    if (type === "C") this.#unsent.push(READ_ONLY_STATUS);
+    return true;
   }
 
   #onError(message: Buffer, isWhole: boolean): void {

@@ -31,6 +31,7 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   "commit-after-processing": "pipeline/commit-before-flush",
   "copy-records": "rows-share-one-array/buggy",
   "delivery-timeout": "pipeline/delivery-timeout-after-many-retries",
+  "discard-read-only": "readonly-pool/buggy",
   "drop-nothing": "centrifugo-drops-polled-records/buggy",
   "durable-state": "join/memory",
   earliest: "offset-reset-latest",
