@@ -196,6 +196,7 @@ export async function freezeApplication(
       log(`Its session in group ${JSON.stringify(group)} expired, and ${outcome} took over.`);
     }
     await delay(clock, TAKEOVER_WORK_MS);
+    context.application?.noteEviction?.(instance.name, groups);
   });
 }
 

@@ -189,7 +189,9 @@ function stepRunOf(
     handOver: ({ clientPort, hold }) => handOver(anyInstance, hold ?? clientPort, durationMs),
     async evict(clientPort) {
       const instance = await anyInstance.application?.instanceAt(clientPort);
-      return session.evictClients((await instance?.clientPorts()) ?? []);
+      const groups = await session.evictClients((await instance?.clientPorts()) ?? []);
+      if (instance) application?.noteEviction?.(instance.name, groups);
+      return groups;
     },
     senderOf: async ({ clientPort }) => (await application?.instanceAt(clientPort))?.name ?? null,
     waitWhileIdle: async () => await application?.waitWhileIdle?.(),

@@ -22,7 +22,7 @@ import type { Scenario, ScenarioAim, ScenarioRun, Strength } from "./model/types
 export const DEFAULT_OUTAGE_MS = 35_000;
 /** How long the client of a test gets to reach a successor. A run has its recovery timeout, whose default is at least as long. */
 const CLIENT_FAILOVER_MS = 90_000;
-const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0, sessionMs: 0 };
+const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0, sessionMs: 0, connectMs: 0 };
 
 /** For each step that the session carries out, whether it injects a fault from which the application must recover. */
 const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
@@ -134,8 +134,8 @@ function applicationPartsOf({ application, beforePhase }: StepContext) {
     inputFetches: () => application?.fetches?.get(feed?.topic ?? ""),
     timeouts: () => application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
     groups: () => application?.groups?.() ?? [],
-    async queuedInputs(clientPort: number | null) {
-      const instance = clientPort === null ? null : await application?.instanceAt(clientPort);
+    async queuedInputs(clientPort: number) {
+      const instance = await application?.instanceAt(clientPort);
       return (await application?.queuedInputs?.(instance?.name)) ?? [];
     },
     // The application may be unable to recover while an overlapping fault is in force.

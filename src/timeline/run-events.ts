@@ -38,6 +38,7 @@ export type RunFact =
   | WriteHeldEvent
   | DependencyCallEvent
   | CallOwnerEvent
+  | EvictionEvent
   | OtherServerEvent
   | PlacesEvent
   | TopicConfigEvent
@@ -379,6 +380,13 @@ export interface DependencyCallEvent {
     | "error-after-effect"
     | null;
   readonly effect: CallEffect;
+}
+
+/** A step has removed a running instance from these groups. The instance learns of that only from its next request. */
+export interface EvictionEvent {
+  readonly kind: "eviction";
+  readonly process: string;
+  readonly groups: readonly string[];
 }
 
 /** The run has found the instance that has made a failed call on a connection. */

@@ -36,6 +36,8 @@ export interface ApplicationControl {
   waitForRecovery?: (() => Promise<boolean>) | undefined;
   queuedInputs?: ((instance: string | undefined) => Promise<readonly string[]>) | undefined;
   groups?: (() => readonly ActiveGroup[]) | undefined;
+  /** Records that a step has removed a running instance from its groups, which the instance may not know yet. */
+  noteEviction?: ((instance: string, groups: readonly string[]) => void) | undefined;
   /** Its calls so far, by the name of the dependency. */
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
   /** Its writes so far, by the name of the instance. */
@@ -60,6 +62,8 @@ export interface ApplicationTimeouts {
   readonly stepMs: number;
   /** The shortest session timeout that a member of a group has announced, or 0. */
   readonly sessionMs: number;
+  /** How long the slowest process takes from its start to its first request. */
+  readonly connectMs: number;
 }
 
 /** A consumer group of which a running instance is a member. */
@@ -104,7 +108,7 @@ export interface FeedControl {
    */
   pileUp(count: number, maxWorkMs: number, exactCount?: number): Promise<readonly number[]>;
   /** Sends `count` inputs for each partition at once, or as many as the application is known to handle in `maxWorkMs`. */
-  sendBurst(count: number, maxWorkMs: number): Promise<readonly unknown[]>;
+  sendBurst(count: number, maxWorkMs: number): Promise<readonly (number | null)[]>;
   /** Returns the number of partitions that get input. A feed that writes to no topic has one. */
   partitionCount(): number;
   /** Sends a last input to each partition, in a transaction if the feed writes to a topic. Resolves like `send`. */

@@ -121,10 +121,10 @@ export interface ScenarioRun extends SessionSteps {
   /** Returns the application's consumer groups, as far as the run can tell its instances apart. */
   groups(): readonly ActiveGroup[];
   /**
-   * Resolves with the partitions, as `TOPIC-PARTITION`, of which the owner of a connection, or with null any instance, has
-   * fetched records by now that a later read of the sinks still lacks.
+   * Resolves with the partitions, as `TOPIC-PARTITION`, of which the owner of a connection has fetched
+   * records by now that a later read of the sinks still lacks.
    */
-  queuedInputs(clientPort: number | null): Promise<readonly string[]>;
+  queuedInputs(clientPort: number): Promise<readonly string[]>;
   /** Waits as the run does between two steps. Resolves with false if the application has stalled or lost input. */
   waitForRecovery(): Promise<boolean>;
   /** Returns a summary of the application's fetches from the feed's topic, if it has sent any. */

@@ -5,6 +5,7 @@ import type { HeldRequest, TriggerApi } from "../model/fault-target.ts";
 import type { Scenario, ScenarioRun } from "../model/types.ts";
 import { chooseBurstCount, type GroupEvent, playWithQueue } from "../steps/queue.ts";
 import {
+  COMMIT_WAIT_MS,
   forServices,
   HEARTBEAT_MS,
   HEARTBEATS,
@@ -15,6 +16,11 @@ import {
 
 /** How long the output stays held once a member has learned of an event, so that its handlers meet the queue. It outlasts the join. */
 const HANDLER_MS = 1_500;
+/** How long a new member takes to join. A heartbeat before then would bring no news, so it stays held. */
+const JOIN_MS = 300;
+
+const NO_QUEUE =
+  "No event met queued records of its partitions. The application is too fast for that, or the run lacks a feed or a sink.";
 
 /** The partitions whose queues an event has met, or null if it has met no member. */
 type Result = readonly string[] | null;
@@ -100,20 +106,21 @@ function heartbeatMsOf(run: ScenarioRun, { api }: HeldRequest): number {
   return Math.min(HEARTBEAT_MS, (run.timeouts().sessionMs || Infinity) / 3);
 }
 
-/** A step has hit only if an event has met a queue. Otherwise a replay plays the same events, and needs no queue. */
+/** A step has hit only if an event has met a queue. Otherwise a replay plays its events without bursts, and needs no queue. */
 function skipUnlessHit(run: ScenarioRun, results: readonly Result[], name: string): void {
-  if (results.every((queues) => queues === null))
-    run.skip("No partition moved, and no member was evicted.", "steady/rebalance");
-  else if (run.inputCount !== 0 && !results.some((queues) => queues?.length)) {
-    const reason = run.output
-      ? "the application is too fast for that"
-      : "without a sink, the run cannot see a queue";
-    run.skip(`Its events met no queued record: ${reason}.`, name, { inputCount: 0 });
-  }
+  // The first event is the one that the step is for: an eviction, or the return of a partition.
+  if (results[0] === null)
+    run.skip(
+      name === "group-events" ? "No member was evicted." : "No partition moved.",
+      "steady/rebalance",
+    );
+  else if (run.inputCount !== 0 && !results.some((queues) => queues?.length))
+    run.skip(NO_QUEUE, name, { inputCount: 0 });
 }
 
 function plainRebalance(run: ScenarioRun, groups: readonly string[]): Event {
   return inBackground(
+    run,
     HANDLER_MS,
     () => Promise.all(groups.map((group) => rebalance(run, group, { keepsHolding: true }))),
     (states, queues) => (states.every((state) => state === "empty") ? null : queues),
@@ -123,6 +130,7 @@ function plainRebalance(run: ScenarioRun, groups: readonly string[]): Event {
 /** The output stays held for a heartbeat longer, because a member learns only then that the partitions are back. */
 function partitionReturn(run: ScenarioRun, groups: readonly string[]): Event {
   return inBackground(
+    run,
     HANDLER_MS + HEARTBEAT_MS,
     async () => (await Promise.all(groups.map((group) => borrow(run, group)))).flat(),
     (moved, queues) => (moved.length === 0 ? null : queues.filter((each) => moved.includes(each))),
@@ -147,6 +155,7 @@ async function borrow(run: ScenarioRun, group: string): Promise<readonly string[
 
 /** Returns an event that goes on by itself once it has begun, and of which each member learns from its next heartbeat. */
 function inBackground<T>(
+  run: ScenarioRun,
   holdMs: number,
   inject: () => Promise<T>,
   resultOf: (outcome: T, queues: readonly string[]) => Result,
@@ -155,11 +164,12 @@ function inBackground<T>(
   let isOver = false;
   const outcome = begun.promise.then(inject).finally(() => (isOver = true));
   outcome.catch(ignore);
+  const hasJoined = begun.promise.then(() => run.wait(JOIN_MS)).then(() => true);
   return {
     apis: HEARTBEATS,
     holdMs,
     begin: () => begun.resolve(undefined),
-    affects: () => Promise.resolve(true),
+    affects: () => hasJoined,
     isOver: () => isOver,
     end: async (queues) => resultOf(await outcome, queues),
   };
@@ -176,7 +186,7 @@ function evictionAtCommit(run: ScenarioRun, groups: readonly string[]): Event {
   const apis = new Set(committing.flatMap(({ commitApis }) => commitApis));
   return committing.length === 0
     ? evictionAtHeartbeat(run, groups)
-    : eviction(run, names, [...apis], "a rejected commit");
+    : eviction(run, names, [...apis], "a commit");
 }
 
 /** Removes one member from each group while its request is held, so that it learns of that from the response. */
@@ -187,7 +197,7 @@ function eviction(
   source: string,
 ): Event {
   const remaining = new Set(groups);
-  const endMs = run.elapsedMs() + SLOW_COMMIT_WAIT_MS;
+  let endMs = run.elapsedMs() + SLOW_COMMIT_WAIT_MS;
   return {
     apis,
     holdMs: HANDLER_MS,
@@ -195,11 +205,17 @@ function eviction(
       const [group = ""] = request.groups;
       if (!remaining.has(group) || !(await run.timeOutSession(request))) return false;
       run.log(
-        `A member was evicted from group ${JSON.stringify(group)}, as it learned from ${source}.`,
+        `A member was evicted from group ${JSON.stringify(group)}, and learned of that at ${source}.`,
       );
+      // The other groups may be idle.
+      endMs = Math.min(endMs, run.elapsedMs() + COMMIT_WAIT_MS);
       return remaining.delete(group);
     },
     isOver: () => remaining.size === 0 || run.elapsedMs() > endMs,
-    end: (queues) => Promise.resolve(remaining.size < groups.length ? queues : null),
+    end(queues) {
+      for (const group of remaining)
+        run.log(`No member of group ${JSON.stringify(group)} could be evicted at ${source}.`);
+      return Promise.resolve(remaining.size < groups.length ? queues : null);
+    },
   };
 }

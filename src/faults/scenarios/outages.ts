@@ -81,7 +81,7 @@ export const FAILOVER_OUTAGE: Scenario = {
 
 export const START_IN_OUTAGE: Scenario = {
   description:
-    "An instance starts while all nodes are down, and they stay so as in failover-outage.",
+    "An instance starts while all nodes are down, and tries to connect for nine seconds.",
   estimatedMs: KAFKA_FAILOVER_MS + 2 * RESTART_MS,
   stage: "restarting",
   apis: [...WRITES, ...FETCHES],
@@ -96,7 +96,7 @@ export const START_IN_OUTAGE: Scenario = {
     );
     const endOutage = async (): Promise<void> => {
       if (!(await down.promise)) return;
-      await stayDown(run, KAFKA_FAILOVER_MS);
+      await stayDown(run, Math.ceil(run.timeouts().connectMs) + KAFKA_FAILOVER_MS);
       await run.inject({ kind: "start", nodes: ["all"] });
     };
     await Promise.all([restart.finally(() => down.resolve(false)), endOutage()]);

@@ -1,4 +1,6 @@
 // The steps that queue records in a consumer, at the moment at which it learns of an event in its group.
+import { ignore } from "../../base/ignore.ts";
+import type { FeedControl } from "../model/application.ts";
 import type { HeldRequest, TriggerApi } from "../model/fault-target.ts";
 import type { Hold, ScenarioRun } from "../model/types.ts";
 import { FETCHES, HEARTBEAT_MS, WRITES } from "./steps.ts";
@@ -15,6 +17,8 @@ const HANDOVER_MS = 500;
 const REJOIN_MS = 1_000;
 const JOINS: readonly TriggerApi[] = ["JoinGroup", "ConsumerGroupHeartbeat"];
 const POLL_MS = 50;
+
+type Burst = Awaited<ReturnType<FeedControl["send"]>>;
 
 /** An event in the application's groups, of which each member learns from the response to one of its requests. */
 export interface GroupEvent {
@@ -38,29 +42,32 @@ export async function chooseBurstCount(run: ScenarioRun, heartbeatMs: number): P
   if (inputCount !== undefined || feed === null || output === null) return inputCount ?? 0;
   const isHeld = output.topics.length > 0 || output.hasCallsWithInput;
   const neededMs = HANDOVER_MS + (isHeld ? 0 : heartbeatMs + REJOIN_MS);
-  const first = await sendUnfetched(run, () => feed.sendBurst(FIRST_BURST_COUNT, HEARTBEAT_MS));
-  let count = Math.max(1, first?.length ?? 0);
-  for (;;) {
-    const queuedMs = await timeQueue(run, neededMs);
-    if (queuedMs >= neededMs || queuedMs <= count || 2 * count > MAX_BURST_COUNT) break;
+  let burst = await sendUnfetched(run, () => feed.sendBurst(FIRST_BURST_COUNT, HEARTBEAT_MS));
+  let count = Math.max(1, burst.length);
+  while (2 * count <= MAX_BURST_COUNT) {
+    const workMs = await timeWork(run, feed, burst, neededMs);
+    if (workMs >= neededMs || workMs <= count) break;
     count *= 2;
-    await sendUnfetched(run, () => send(run, count));
+    burst = await sendUnfetched(run, () => send(run, count));
   }
   run.noteStrength({ inputCount: count });
   return count;
 }
 
-/** Lets the application fetch, and resolves with the time for which it has a queue, up to `maxMs`. */
-async function timeQueue(run: ScenarioRun, maxMs: number): Promise<number> {
+/** Lets the application fetch, and resolves with the time until a burst has arrived, or with `maxMs` if it takes longer. */
+async function timeWork(
+  run: ScenarioRun,
+  feed: FeedControl,
+  burst: Burst,
+  maxMs: number,
+): Promise<number> {
   const startMs = run.elapsedMs();
   await run.allowTraffic(HANDOVER_MS / 2);
-  for (;;) {
-    const sinceMs = run.elapsedMs() - startMs;
-    if (await run.isCancelled()) return maxMs;
-    if ((await run.queuedInputs(null)).length === 0) return Math.min(sinceMs, maxMs - 1);
-    if (sinceMs >= maxMs) return maxMs;
+  while (run.elapsedMs() < startMs + maxMs && !(await run.isCancelled())) {
+    if (burst.length > 0 && feed.haveArrived(burst)) return run.elapsedMs() - startMs;
     await run.wait(POLL_MS);
   }
+  return maxMs;
 }
 
 /**
@@ -122,7 +129,9 @@ class Members {
     const { api, clientPort } = request;
     const isNews = this.#event.apis.includes(api) && (await this.#event.affects(request));
     if (isNews && !this.#queues.has(clientPort)) {
-      this.#queues.set(clientPort, run.queuedInputs(clientPort));
+      const queues = run.queuedInputs(clientPort);
+      queues.catch(ignore);
+      this.#queues.set(clientPort, queues);
       this.holdEndMs ??= run.elapsedMs() + this.#event.holdMs;
       this.#rejoinMs = run.elapsedMs() + REJOIN_MS;
     } else if (JOINS.includes(api) && run.elapsedMs() < this.#rejoinMs) {
@@ -146,15 +155,12 @@ class Members {
   }
 }
 
-/** Sends input while the fetches are held, so that it reaches the application at once. Resolves with undefined if that takes long. */
-async function sendUnfetched<T>(
-  run: ScenarioRun,
-  sendAll: () => Promise<T>,
-): Promise<T | undefined> {
+/** Sends input while the fetches are held, so that it reaches the application at once. Resolves with none if that takes long. */
+async function sendUnfetched(run: ScenarioRun, sendAll: () => Promise<Burst>): Promise<Burst> {
   await run.next(FETCHES, 0);
-  return Promise.race([sendAll(), run.wait(HEARTBEAT_MS).then(() => undefined)]);
+  return Promise.race([sendAll(), run.wait(HEARTBEAT_MS).then(() => [])]);
 }
 
-async function send({ feed }: ScenarioRun, count: number): Promise<void> {
-  await feed?.send(Array.from({ length: count }, () => null));
+async function send({ feed }: ScenarioRun, count: number): Promise<Burst> {
+  return (await feed?.send(Array.from({ length: count }, () => null))) ?? [];
 }

@@ -48,7 +48,7 @@ test.for<[string, number, string, RegExp]>([
   ["spares a consumer that assigns its partitions", 45_000, "other", /^[^|]+\| Only a member/],
 ])("commit-in-rebalance %s", async ([, sessionMs, name, expected]) => {
   const control = {
-    timeouts: () => ({ recoveryMs: 0, stepMs: 0, sessionMs }),
+    timeouts: () => ({ recoveryMs: 0, stepMs: 0, sessionMs, connectMs: 0 }),
     groups: () => [{ name, commitApis: [] }],
   };
   const target = new FakeTarget(["OffsetCommit"]);
@@ -63,13 +63,14 @@ test("read-rejection denies the topic only to the client that has fetched it", a
 
 test("start-in-outage starts the nodes although the instance waits for them to become ready", async () => {
   const target = new FakeTarget(["Fetch"]);
+  const timeouts = () => ({ recoveryMs: 0, stepMs: 0, sessionMs: 0, connectMs: 15_000 });
   const instanceAt: ApplicationControl["instanceAt"] = async (port) => ({
     ...(await target.application.instanceAt(port))!,
     resume: () => new Promise((ready) => setTimeout(() => ready(null), 60_000)),
   });
-  expect(await play("start-in-outage", target, "inputs", REJECTED, { instanceAt })).toMatch(
-    /SIGTERM.*"kill".*for 9000 ms.*"start".*end of the fault$/,
-  );
+  expect(
+    await play("start-in-outage", target, "inputs", REJECTED, { instanceAt, timeouts }),
+  ).toMatch(/SIGTERM.*"kill".*for 24000 ms.*"start".*end of the fault$/);
 });
 
 describe("record-too-large", () => {

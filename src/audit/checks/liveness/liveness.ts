@@ -196,6 +196,10 @@ export class Liveness {
     return this.#work.deliveries;
   }
 
+  get starts(): Work["starts"] {
+    return this.#work.starts;
+  }
+
   get memberships(): Memberships {
     return this.#work.memberships;
   }

@@ -1,5 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
+import { TIMES } from "../common/times.ts";
 import { losesAssignment, MEMBER_APIS } from "../processes/process-traffic.ts";
 
 /** The last sign that an instance was a member of a group. */
@@ -35,15 +36,16 @@ export class Memberships {
 
   /**
    * The instances that have yet to act on a change in their group: one that was evicted must join again, and the others must
-   * learn that an instance has joined. Until then, the partitions do not have their lasting owners.
+   * learn that an instance has joined. Until then, the partitions do not have their lasting owners. Each has the time by
+   * which it would have acted.
    */
-  readonly #unsettled = new Set<string>();
+  readonly #unsettled = new Map<string, number>();
   /** When an instance last acted on such a change. */
   #settledMs = -Infinity;
 
-  /** The time since which each partition has had its lasting owner, or Infinity if one may not have it yet. */
+  /** The time since which each partition has had its lasting owner. It is in the future while an instance has yet to act. */
   get settledMs(): number {
-    return this.#unsettled.size > 0 ? Infinity : this.#settledMs;
+    return Math.max(this.#settledMs, ...this.#unsettled.values());
   }
 
   /** The groups of which a running instance is a member. */
@@ -69,7 +71,10 @@ export class Memberships {
   }
 
   read(event: RunEvent): void {
-    if (event.kind === "request") this.#readRequest(event);
+    if (event.kind === "request") {
+      this.#readRequest(event);
+      if (isRejectedMember(event.request)) this.#await(event, event.request.groups, event.timeMs);
+    } else if (event.kind === "eviction") this.#await(event, event.groups, event.timeMs);
     else if (event.kind === "process-start") this.#startsMs.set(event.process, event.timeMs);
     else if (event.kind === "process-exit") {
       this.#startsMs.delete(event.process);
@@ -81,7 +86,6 @@ export class Memberships {
   #readRequest({ process, request }: RequestEvent): void {
     const { api, errors, timestampMs: seenMs } = request;
     const isOut = endsMembership(request);
-    this.#noteEviction(process, request);
     if (!isOut && !(MEMBERSHIP_APIS.has(api) && errors?.length === 0)) return;
     // Ignore the requests of a process that has exited. The run may read them from a broker's request log only after the
     // exit.
@@ -91,9 +95,13 @@ export class Memberships {
     for (const group of request.groups) this.#note({ process, group, seenMs, endMs });
   }
 
-  #noteEviction(process: string, { errors, groups }: RequestEvent["request"]): void {
-    if (errors?.includes("UNKNOWN_MEMBER_ID") && this.#startsMs.has(process))
-      for (const group of groups) this.#unsettled.add(keyOf({ process, group }));
+  #await(
+    { process }: Pick<Membership, "process">,
+    groups: readonly string[],
+    sinceMs: number,
+  ): void {
+    for (const group of this.#startsMs.has(process) ? groups : [])
+      this.#unsettled.getOrInsert(keyOf({ process, group }), sinceMs + TIMES.retryMarginMs);
   }
 
   #readJoin(process: string, { groups, timestampMs, sender }: RequestEvent["request"]): void {
@@ -116,12 +124,10 @@ export class Memberships {
 
   #noteChange(membership: Membership, previous: Membership | undefined): void {
     const { process, group, seenMs, endMs } = membership;
-    const isMember = endMs > seenMs;
-    if ((isMember || !this.#startsMs.has(process)) && this.#unsettled.delete(keyOf(membership)))
-      this.#settledMs = seenMs;
-    if (!isMember || (previous !== undefined && this.#endOf(previous) > seenMs)) return;
+    if (this.#unsettled.delete(keyOf(membership))) this.#settledMs = seenMs;
+    if (endMs <= seenMs || (previous !== undefined && this.#endOf(previous) > seenMs)) return;
     for (const other of this.#inGroup(group))
-      if (other.process !== process && other.endMs > seenMs) this.#unsettled.add(keyOf(other));
+      if (other.process !== process && other.endMs > seenMs) this.#await(other, [group], seenMs);
   }
 
   #inGroup(group: string): Membership[] {
@@ -145,6 +151,13 @@ export function endsMembership(request: RequestEvent["request"]): boolean {
   const { api, sender } = request;
   if (api !== "ConsumerGroupHeartbeat") return api === "LeaveGroup";
   return sender.isLeaving === true || losesAssignment(request);
+}
+
+/** Whether a member that has not asked to leave learns that it is out of its group. */
+function isRejectedMember({ api, errors, sender }: RequestEvent["request"]): boolean {
+  return (
+    errors?.includes("UNKNOWN_MEMBER_ID") === true && api !== "LeaveGroup" && !sender.isLeaving
+  );
 }
 
 function keyOf({ process, group }: Pick<Membership, "process" | "group">): string {

@@ -51,7 +51,7 @@ export interface ServedFetch {
   readonly topic: string;
   readonly partition: number;
   readonly process: string;
-  /** When it arrived, or when a step released it. */
+  /** When the run saw its response. A long poll also delivers the records that have come since its arrival. */
   readonly timeMs: number;
 }
 
@@ -145,6 +145,7 @@ export class ObservedTraffic implements TrafficView {
     this.#calls.read(event);
     this.#programs.read(event);
     this.#readFailedCall(event);
+    this.#readServedFetch(event);
     if (event.kind === "request") this.#addRequest(event.request, event.process);
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
     else if (event.kind === "run-begin") this.#isService = event.isService;
@@ -227,12 +228,13 @@ export class ObservedTraffic implements TrafficView {
     if (losesAssignment(request)) process.assignedMs = Infinity;
     if (request.api === "Produce") this.#addWrite(request, process);
     if (request.errors === null) this.#addArrival(request, process);
-    else if (request.api === "Fetch" && request.errors.length === 0)
-      this.#addServedFetch(request, processName);
   }
 
-  #addServedFetch({ topics, timestampMs: timeMs }: RequestLogEntry, process: string): void {
-    for (const { topic, partitions } of topics)
+  #readServedFetch(event: RunEvent): void {
+    if (event.kind !== "request") return;
+    const { request, process, timeMs } = event;
+    if (request.api !== "Fetch" || request.errors?.length !== 0) return;
+    for (const { topic, partitions } of request.topics)
       for (const partition of partitions)
         this.servedFetches.set(`${topic}-${partition}`, { topic, partition, process, timeMs });
   }

@@ -20,8 +20,15 @@ export class Starts {
   readonly #haveWorked = new Set<string>();
   /** The processes whose last exit the run has requested. */
   readonly #stopped = new Set<string>();
+  /** The shortest time from a start to the first request, by process. A fault may have delayed the other starts. */
+  readonly #connectsMs = new Map<string, number>();
   #timeoutMs = 0;
   #lastEndMs = -Infinity;
+
+  /** How long the slowest process takes from its start to its first request. */
+  get connectMs(): number {
+    return Math.max(0, ...this.#connectsMs.values());
+  }
 
   /** The starts in progress that the run has caused. */
   get causedByRun(): Start[] {
@@ -62,6 +69,8 @@ export class Starts {
     const start = this.open.get(process);
     if (start === undefined || timestampMs < start.beginMs) return;
     start.hasConnected = true;
+    const knownMs = this.#connectsMs.get(process) ?? Infinity;
+    this.#connectsMs.set(process, Math.min(knownMs, timestampMs - start.beginMs));
     if (isWork) this.#end(process, timestampMs);
   }
 

@@ -95,6 +95,8 @@ export function describeNonDelivery(facts: NonDelivery): string {
       `${ending === "exited" ? "the process ended" : "the group rebalanced"}. The second then found nothing to join.`
     );
   }
+  const isNamed = ({ lastError }: Stall): boolean =>
+    facts.call !== undefined && lastError?.error === facts.error;
   const eventSentence = EVENTS[event](facts);
   const end = markedBy === undefined ? ENDINGS[ending](facts) : describeMark(markedBy, ending);
   return [
@@ -102,7 +104,10 @@ export function describeNonDelivery(facts: NonDelivery): string {
     ...(event === "no-fault" ? [end, eventSentence] : [eventSentence, end]),
     facts.isInBacklog === true ? BACKLOG_OR_REBALANCE : "",
     hasFewerOutputs === true ? FEWER_OUTPUTS : "",
-    ...stalls.flatMap((stall) => [describeLastRequest(stall), describeLastError(stall)]),
+    ...stalls.flatMap((stall) => [
+      describeLastRequest(stall),
+      isNamed(stall) ? "" : describeLastError(stall),
+    ]),
   ]
     .filter((sentence) => sentence !== "")
     .join(" ");

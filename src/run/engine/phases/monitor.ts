@@ -130,7 +130,9 @@ export class Monitor implements LiveState {
   read(event: RunEvent): void {
     if (event.kind !== "dependency-call" || !hasFailed(event)) return;
     const { clientPort } = event;
-    this.#dependencies.application.instanceAt(clientPort).then((instance) => {
+    // A flood of failures shares one search for the owners.
+    const seenMs = clock.nowMs() - SERVER_POLL_MS;
+    this.#dependencies.application.instanceAt(clientPort, { seenMs }).then((instance) => {
       if (instance !== null && !this.#stopped.signal.aborted)
         this.append({ kind: "call-owner", clientPort, process: instance.name });
     }, ignore);

@@ -5,9 +5,10 @@ import type { Recovery } from "./recovery.ts";
 
 /** Returns what a step can learn of the application from the timeline, and its waits, which end when `signal` aborts. */
 export function observationsOf(
-  { state: { traffic }, recovery }: { readonly state: LiveState; readonly recovery: Recovery },
+  { state, recovery }: { readonly state: LiveState; readonly recovery: Recovery },
   signal: AbortSignal,
 ): Partial<ApplicationControl> {
+  const { traffic } = state;
   const { liveness } = recovery;
   return {
     calls: traffic.calls,
@@ -22,7 +23,9 @@ export function observationsOf(
       recoveryMs: liveness.timeoutMs,
       stepMs: liveness.stepTimeoutMs,
       sessionMs: traffic.memberTimeouts.sessionMs,
+      connectMs: liveness.starts.connectMs,
     }),
+    noteEviction: (process, groups) => state.append({ kind: "eviction", process, groups }),
     queuedInputs: (instance) => recovery.queuedInputs(instance, signal),
     waitForRecovery: () => recovery.waitWithinStep(signal),
     waitWhileIdle: () => recovery.waitWhileIdle(signal),

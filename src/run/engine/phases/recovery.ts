@@ -1,5 +1,4 @@
 import { ignore } from "../../../base/ignore.ts";
-import { TIMES } from "../../../audit/checks/common/times.ts";
 import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
 import { UNKNOWN_PROCESS } from "../../../audit/checks/processes/process-traffic.ts";
 import { partitionsWithQueue } from "../../../audit/checks/trial/queues.ts";
@@ -68,13 +67,13 @@ export class Recovery {
     return await this.waitFor("recovery", signal);
   }
 
-  /** Waits between two faults of a step, as between two steps (rule `harm-stays`). Resolves with whether no wait has run out. */
+  /** Waits between two faults of a step, as between two steps (rule `harm-stays`). Resolves with false if the application has stalled, or has just failed the run. */
   async waitWithinStep(signal: AbortSignal): Promise<boolean> {
     const { liveness } = this;
-    const { expiredWaitCount } = liveness;
-    if ((await this.waitFor("recovery", signal)) && liveness.hasLeftInputBehind)
-      await this.waitFor("catch-up", signal);
-    return liveness.hasRecovered && liveness.expiredWaitCount === expiredWaitCount;
+    const hadFailed = liveness.hasFailed;
+    const works = liveness.hasRecovered && (await this.waitFor("recovery", signal));
+    if (works && liveness.hasLeftInputBehind) await this.waitFor("catch-up", signal);
+    return liveness.hasRecovered && liveness.hasFailed === hadFailed;
   }
 
   /** Resolves with the partitions of which an instance, or else any, has fetched input that a later read of the sinks lacks. */
@@ -133,8 +132,7 @@ export class Recovery {
     const isRepeated = (): boolean => (hasChanged = memberships.settledMs >= beginMs);
     const status = await this.#wait({ goal: "recovery" }, signal, { isRepeated });
     if (!hasChanged) return status;
-    const endMs = this.#state.nowMs + TIMES.retryMarginMs;
-    await this.#state.until((nowMs) => memberships.settledMs < Infinity || nowMs > endMs, signal);
+    await this.#state.until((nowMs) => nowMs >= memberships.settledMs, signal);
     return this.#wait({ goal: "recovery" }, signal);
   }
 

@@ -5,7 +5,8 @@ import type {
   OutputView,
 } from "../../../../src/faults/model/application.ts";
 import type { DependencyControl } from "../../../../src/faults/model/dependency.ts";
-import type { ScenarioStep, Strength } from "../../../../src/faults/model/plan.ts";
+import type { ScenarioStep } from "../../../../src/faults/model/plan.ts";
+import type { Strength } from "../../../../src/faults/model/types.ts";
 import type { TargetSession, TriggerApi } from "../../../../src/faults/model/fault-target.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { playStep } from "../play.ts";

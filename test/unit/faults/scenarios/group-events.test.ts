@@ -28,6 +28,7 @@ async function play(
   step: ScenarioStep,
   control: Partial<ApplicationControl> = {},
   target = new FakeTarget([]),
+  canEvict = true,
 ) {
   const inner = await target.open({ scenario: null, apis: [] });
   const events: string[] = [];
@@ -51,7 +52,7 @@ async function play(
     },
     inject: () => pause(1_500).then(() => void events.push("rebalance")),
     borrowPartitions: (group) => (events.push("return"), target.borrow(group)),
-    expire: (_, { api }) => Promise.resolve(events.push(`eviction at ${api}`) > 0),
+    expire: (_, { api }) => Promise.resolve(canEvict && events.push(`eviction at ${api}`) > 0),
   };
   const send = (count: number) => (
     bursts.push(count),
@@ -60,7 +61,11 @@ async function play(
   const application = {
     ...target.application,
     output: { topics: ["invoices"], carriesCommits: (port: number) => port === 40_000 },
-    feed: { sendBurst: () => send(30), send: ({ length }: unknown[]) => send(length) },
+    feed: {
+      sendBurst: () => send(30),
+      send: ({ length }: unknown[]) => send(length),
+      haveArrived: () => false,
+    },
     groups: () => [{ name: "billing", commitApis: ["OffsetCommit"] }],
     queuedInputs: () => Promise.resolve(["orders-0"]),
     waitForRecovery: () => Promise.resolve(events.push("wait") > 0),
@@ -99,6 +104,19 @@ test("a group that never commits learns of each eviction from a heartbeat", asyn
   expect(events.at(-1)).toBe("eviction at Heartbeat");
 });
 
+test("stated-scope: group-events has nothing to test if no member can be evicted", async () => {
+  const { skip } = await play({ scenario: "group-events" }, {}, new FakeTarget([]), false);
+  expect(skip).toBe("No member was evicted.");
+});
+
+test("a group that sends no request is named, and does not hold the step up for long", async () => {
+  const groups = () => ["billing", "idle"].map((name) => ({ name, commitApis: [] }));
+  const startMs = Date.now();
+  const { sentences } = await play({ scenario: "group-events" }, { groups });
+  expect(sentences).toContain('No member of group "idle" could be evicted at a heartbeat.');
+  expect(Date.now() - startMs).toBeLessThan(60_000);
+});
+
 test("harm-stays: no event follows one from which the application has not recovered", async () => {
   const waitForRecovery = vi.fn().mockResolvedValueOnce(true).mockResolvedValue(false);
   const { events, skip } = await play({ scenario: "group-events" }, { waitForRecovery });
@@ -115,7 +133,7 @@ test("the output waits until the partitions are back, and a member waits a secon
 });
 
 test.for<[string, number, string[], number]>([
-  ["is slow", 100, ["invoices"], 30],
+  ["is slow", 5_000, ["invoices"], 30],
   ["is faster", 5, ["invoices"], 120],
   ["must be busy until it has joined again, because its output cannot be held", 5, [], 960],
   ["is too fast for that", 0.1, [], 480],
@@ -127,8 +145,11 @@ test.for<[string, number, string[], number]>([
   };
   const control = {
     output: { topics, carriesCommits: () => false },
-    feed: { sendBurst: () => send(30), send: vi.fn(({ length }: unknown[]) => send(length)) },
-    queuedInputs: () => Promise.resolve(Date.now() < busyUntilMs ? ["orders-0"] : []),
+    feed: {
+      sendBurst: () => send(30),
+      send: vi.fn(({ length }: unknown[]) => send(length)),
+      haveArrived: () => Date.now() >= busyUntilMs,
+    },
   };
   await play({ scenario: "partition-return" }, control as never);
   expect(control.feed.send.mock.lastCall?.[0]).toHaveLength(expected);
@@ -140,7 +161,7 @@ test.for<[string, string[]]>([
 ])("stated-scope: partition-return has nothing to test if %s", async ([, queues]) => {
   const queuedInputs = () => Promise.resolve(queues);
   const { skip, playedAs } = await play({ scenario: "partition-return" }, { queuedInputs });
-  expect(skip).toMatch(/met no queued record/);
+  expect(skip).toMatch(/^No event met queued records/);
   expect(playedAs).toEqual(["partition-return", { inputCount: 0 }]);
 });
 

@@ -323,13 +323,27 @@ describe("stalled", () => {
     ],
     [
       "a dependency, after a broker",
-      (run) => [rejectCommit(run), run.tick(), failCall(run)],
+      (run) => {
+        rejectCommit(run);
+        run.tick();
+        failCall(run);
+      },
       /its INSERT call to db failed with deadlock \(40P01\)\.$/,
     ],
-    ["none, after a restart", (run) => [rejectCommit(run), run.restart()], /no failure/],
+    [
+      "none, after a restart",
+      (run) => {
+        rejectCommit(run);
+        run.restart();
+      },
+      /no failure/,
+    ],
     [
       "none, if another instance got it",
-      (run) => [rejectCommit(run, "other"), failCall(run, "other")],
+      (run) => {
+        rejectCommit(run, "other");
+        failCall(run, "other");
+      },
       /no failure/,
     ],
   ])("names the last error that its instance got: %s", async ([, fail, expected]) => {

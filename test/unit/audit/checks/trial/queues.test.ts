@@ -14,6 +14,7 @@ test("a partition has a queue from the fetch of an input until its output", () =
   run.send("Fetch", { partition: 0, errors: null });
   run.send("Fetch", { partition: 0, errors: ["NOT_LEADER_OR_FOLLOWER"] });
   run.send("Fetch", { partition: 2 });
+  run.send("Fetch", { topic: "config" });
   expect(queuesOf(run)).toEqual([]);
   run.send("Fetch", { partition: 0 });
   expect(queuesOf(run)).toEqual(["orders-0"]);

@@ -31,7 +31,7 @@ async function phaseAfter(
     application,
     timeline: { append: ignore },
     state: { nowMs: 0, traffic: new ObservedTraffic(), until: () => Promise.resolve(true) },
-    recovery: { liveness: { hasRecovered: true }, waitFor: () => true },
+    recovery: { liveness: { hasRecovered: true, starts: { connectMs: 0 } }, waitFor: () => true },
     waitForCheck: () => true,
     onNext: ignore,
     onResult: ignore,

@@ -77,3 +77,44 @@ test.for<[string, number]>([
   expect(await recoverWithReturn(api, second, true)).toBe(true);
   expect(await recoverWithReturn(api, second, false)).toBe(false);
 });
+
+test("a recovery waits for a member of the consumer protocol to learn of its eviction", async () => {
+  const { state, recovery, run } = recoveryOf();
+  const beat = (process: string, errors: string[] = []) =>
+    state.send("ConsumerGroupHeartbeat", { process, group: "billing", errors });
+  for (const process of ["app#1", "app#2", "app#1"]) {
+    state.append({ kind: "process-start", process });
+    beat(process);
+  }
+  run.accept(0, 1);
+  run.deliver();
+  state.tick();
+  state.append({ kind: "eviction", process: "app#2", groups: ["billing"] });
+  let second = 0;
+  state.onTick = () => {
+    [second, run.nowMs] = [second + 1, state.nowMs];
+    if (second >= 4) beat("app#2", second === 4 ? ["UNKNOWN_MEMBER_ID"] : []);
+    beat("app#1");
+    run.accept(0, 1);
+    run.deliver((partition) => partition === 0 || second < 5);
+  };
+  expect(await recovery.waitFor("recovery", new AbortController().signal)).toBe(false);
+});
+
+test.for(["LeaveGroup", "OffsetCommit"])(
+  "a member that never returns after a rejected %s delays at most one recovery",
+  async (api) => {
+    const { state, recovery, run } = recoveryOf();
+    state.append({ kind: "process-start", process: "application" });
+    state.send(api, { group: "closed", errors: ["UNKNOWN_MEMBER_ID"] });
+    state.onTick = () => {
+      run.nowMs = state.nowMs;
+      run.accept(0);
+      run.deliver();
+    };
+    await recovery.waitFor("recovery", new AbortController().signal);
+    const beginMs = state.nowMs;
+    await recovery.waitFor("recovery", new AbortController().signal);
+    expect(state.nowMs - beginMs).toBeLessThan(5_000);
+  },
+);
