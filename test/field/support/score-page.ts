@@ -1,4 +1,5 @@
 // Generates docs/studies/score.md, and the report of one `npm run score`.
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FIELD_FOLDER, type Variant } from "./cases.ts";
 import { isRight, type Outcome } from "./grade.ts";
@@ -12,6 +13,7 @@ const OTHER_BLIND_TESTS = [
   ["Reported bugs that need a failing dependency", "Default `run`", "6 of 6"],
   ["Reported bugs that need a bad record or a backlog", "Default `run`", "1 of 6"],
   ["Reported bugs of any kind", "Default `run`", "4 of 12"],
+  ["Six more reported bugs", "Default `run`", "1 of 6"],
   ["Planted bugs", "Default `run`", "4 of 12"],
   ["Reported bugs, explored", "`explore --jobs 2 --budget 8m`", "8 of 12"],
 ];
@@ -62,8 +64,15 @@ been scored, including the misses. [Bugs in clients and frameworks](client-bugs.
 }
 
 function blindSectionOf(variants: readonly Variant[], first: Scores["first"]): string {
-  const totals = totalsOf(variants, first);
+  const draw = readFileSync(join(FIELD_FOLDER, "blind/round-3.md"), "utf8");
+  const isLatest = ({ name }: Variant) => draw.includes(`\`${name.split("/")[0]}\``);
+  const latest = totalsOf(variants.filter(isLatest), first);
+  const totals = totalsOf(
+    variants.filter((each) => !isLatest(each)),
+    first,
+  );
   const rows = [
+    ["Reported losses and stalls, the latest test", "Default `run`", latest["Faulty and found"]],
     ["Re-enactments of reported bugs", "Default `run`", totals["Faulty and found"]],
     ...OTHER_BLIND_TESTS,
   ];
@@ -74,6 +83,8 @@ application. They count only that first run, on the build of its time. A second 
 
 ${markdownTable(["Bugs", "Command", "Found on the first try"], rows)}
 
+- **The latest test** was drawn and built like the re-enactments below. Four of its bugs are stalls, and seven have a database. Of the bugs
+  found, ${latest["Right cause"]} had the right cause. Of the twins, ${latest["Correct and passed"]} passed. In all, ${latest.Missed} runs missed the bug, and ${latest["Wrong or inconclusive verdict"]} had a wrong or inconclusive verdict.
 - **The re-enactments** were drawn by hash from a search of GitHub's issues. Each is a program of about 40 to 110 lines of Python with
   confluent-kafka, committed before its first run, and has a twin with the fix. Of the bugs found, ${totals["Right cause"]} had the right cause.
   Of the twins, ${totals["Correct and passed"]} passed. In all, ${totals.Missed} runs missed the bug, and ${totals["Wrong or inconclusive verdict"]} had a wrong or inconclusive verdict.
@@ -83,6 +94,7 @@ ${markdownTable(["Bugs", "Command", "Found on the first try"], rows)}
   The misses need more input than the default steps send, or a record that only \`explore\` sends.
 - **The reported bugs of any kind and the planted bugs** are the two halves of one test. A planted bug is a mistake that was put into an
   application on purpose. The corpus has the planted ones, and six of the reported ones.
+- **The six more** include three stalls, of which the run found none. The corpus has two of the six.
 - **The explored bugs** ran with unpatched packages, three explorations at a time on two cores. \`explore\` got only each application's input,
   output and guarantee. A bug counts as found if the harm was real, and the fixed twin survived the same steps.
 
