@@ -16,7 +16,7 @@ import {
 
 /** How long the output stays held once a member has learned of an event, so that its handlers meet the queue. It outlasts the join. */
 const HANDLER_MS = 1_500;
-/** How long a new member takes to join. A heartbeat before then would bring no news, so it stays held. */
+/** How long a new member takes to join. Heartbeats stay held until then, because an earlier response would not show the rebalance. */
 const JOIN_MS = 300;
 
 const NO_QUEUE =

@@ -35,7 +35,7 @@ export interface GroupEvent {
 
 /**
  * Resolves with the size of a burst that is still queued when the application handles an event. If its output can be held,
- * the queue need only outlast the handover. A burst doubles until it does, or until it is gone at a record per millisecond.
+ * the queue need only outlast the handover. The burst doubles until it does, unless the application handles 1,000 records a second.
  */
 export async function chooseBurstCount(run: ScenarioRun, heartbeatMs: number): Promise<number> {
   const { feed, inputCount, output } = run;
@@ -74,7 +74,7 @@ async function timeWork(
  * Sends `count` inputs, holds the writes to a sink and the calls for every input, and plays an event. Resolves with the
  * partitions, as `TOPIC-PARTITION`, of which a member had fetched records whose output was absent when it learned of the event.
  *
- * Some clients send nothing while their output waits. So without news, the hold ends once a heartbeat is due.
+ * Some clients send nothing while their output waits. So if no member has learned of the event, the hold ends once a heartbeat is due.
  */
 export async function playWithQueue(
   run: ScenarioRun,
@@ -112,7 +112,7 @@ class Members {
   readonly apis: readonly TriggerApi[];
   readonly #run: ScenarioRun;
   readonly #event: GroupEvent;
-  /** By the connection that has brought the news. */
+  /** By the connection on which a member has learned of the event. */
   readonly #queues = new Map<number, Promise<readonly string[]>>();
   readonly #joins: Promise<void>[] = [];
   #rejoinMs = 0;
@@ -155,7 +155,7 @@ class Members {
   }
 }
 
-/** Sends input while the fetches are held, so that it reaches the application at once. Resolves with none if that takes long. */
+/** Sends input while the fetches are held, so that it reaches the application at once. Resolves with no inputs if that outlasts `HEARTBEAT_MS`. */
 async function sendUnfetched(run: ScenarioRun, sendAll: () => Promise<Burst>): Promise<Burst> {
   await run.next(FETCHES, 0);
   return Promise.race([sendAll(), run.wait(HEARTBEAT_MS).then(() => [])]);

@@ -36,8 +36,8 @@ export class Memberships {
 
   /**
    * The instances that have yet to act on a change in their group: one that was evicted must join again, and the others must
-   * learn that an instance has joined. Until then, the partitions do not have their lasting owners. Each has the time by
-   * which it would have acted.
+   * learn that an instance has joined. Until then, the partitions do not have their lasting owners. Each value is the time at
+   * which the run stops waiting for that instance.
    */
   readonly #unsettled = new Map<string, number>();
   /** When an instance last acted on such a change. */
