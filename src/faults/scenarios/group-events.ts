@@ -3,7 +3,7 @@ import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { HeldRequest, TriggerApi } from "../model/fault-target.ts";
 import type { Scenario, ScenarioRun } from "../model/types.ts";
-import { chooseBurstCount, type GroupEvent, playWithQueue } from "../steps/queue.ts";
+import { chooseBurstCount, type GroupEvent, playWhileIdle, playWithQueue } from "../steps/queue.ts";
 import {
   COMMIT_WAIT_MS,
   forServices,
@@ -27,6 +27,8 @@ type Result = readonly string[] | null;
 
 /** An event in all of the application's groups. */
 interface Event extends GroupEvent {
+  /** Set if it is to come while the application has no input, and not with a queue. */
+  readonly isIdle?: true;
   /** Gets the partitions that had a queue when a member learned of the event. */
   end(queues: readonly string[]): Promise<Result>;
 }
@@ -38,6 +40,7 @@ type EventOf = (run: ScenarioRun, groups: readonly string[]) => Event;
  * which most applications exit.
  */
 const SEQUENCE: readonly EventOf[] = [
+  evictionWhileIdle,
   evictionAtHeartbeat,
   plainRebalance,
   partitionReturn,
@@ -91,7 +94,9 @@ async function playEvents(
     if (!(await run.waitForRecovery()) || (await run.isCancelled())) break;
     const groups = run.groups().map((group) => group.name);
     const event = eventOf(run, groups.length > 0 ? groups : first.groups);
-    const queues = await event.end(await playWithQueue(run, event, { count, heartbeatMs }));
+    const queues = await event.end(
+      await (event.isIdle ? playWhileIdle : playWithQueue)(run, event, { count, heartbeatMs }),
+    );
     if (queues?.length) run.log(`At that moment, records of ${queues.join(", ")} were queued.`);
     results.push(queues);
   }
@@ -175,6 +180,11 @@ function inBackground<T>(
   };
 }
 
+/** A member with a record in progress commits it before its next poll, so its code meets the rejected commit first. */
+function evictionWhileIdle(run: ScenarioRun, groups: readonly string[]): Event {
+  return { ...evictionAtHeartbeat(run, groups), isIdle: true };
+}
+
 function evictionAtHeartbeat(run: ScenarioRun, groups: readonly string[]): Event {
   return eviction(run, groups, HEARTBEATS, "a heartbeat");
 }
@@ -197,10 +207,11 @@ function eviction(
   source: string,
 ): Event {
   const remaining = new Set(groups);
-  let endMs = run.elapsedMs() + SLOW_COMMIT_WAIT_MS;
+  let endMs = Infinity;
   return {
     apis,
     holdMs: HANDLER_MS,
+    begin: () => (endMs = run.elapsedMs() + SLOW_COMMIT_WAIT_MS),
     async affects(request) {
       const [group = ""] = request.groups;
       if (!remaining.has(group) || !(await run.timeOutSession(request))) return false;

@@ -105,6 +105,17 @@ export async function playWithQueue(
   return members.queues();
 }
 
+/** Plays an event once all input has arrived, and while the feed is paused. */
+export async function playWhileIdle(
+  run: ScenarioRun,
+  event: GroupEvent,
+  { heartbeatMs }: { readonly heartbeatMs: number },
+): Promise<string[]> {
+  const play = async () => void (await playWithQueue(run, event, { count: 0, heartbeatMs }));
+  await (run.feed?.whileDrained(play) ?? play());
+  return [];
+}
+
 /** Passes the requests of a group's members during an event, and notes the queues of each when it learns of the event. */
 class Members {
   /** When the output may proceed, on the clock of `elapsedMs`. Undefined until a member has learned of the event. */

@@ -33,6 +33,7 @@ async function play(
   const inner = await target.open({ scenario: null, apis: [] });
   const events: string[] = [];
   const bursts: number[] = [];
+  const drains: number[] = [];
   const heldMs = new Map<TriggerApi, number>();
   const sinceMs = new Map<number, number>();
   let id = 0;
@@ -65,6 +66,7 @@ async function play(
       sendBurst: () => send(30),
       send: ({ length }: unknown[]) => send(length),
       haveArrived: () => false,
+      whileDrained: (action: () => Promise<void>) => (drains.push(events.length), action()),
     },
     groups: () => [{ name: "billing", commitApis: ["OffsetCommit"] }],
     queuedInputs: () => Promise.resolve(["orders-0"]),
@@ -79,7 +81,7 @@ async function play(
   };
   const onPlayedAs = vi.fn();
   await playStep(step, { session, application, log, onPlayedAs });
-  return { events, bursts, heldMs, sentences, skip, playedAs: onPlayedAs.mock.calls[0] };
+  return { events, bursts, drains, heldMs, sentences, skip, playedAs: onPlayedAs.mock.calls[0] };
 }
 
 const kindOf = (event: string) => event.split(" ")[0];
@@ -89,13 +91,20 @@ test("each event is followed by each other one, after a wait for the recovery", 
   const played = events.filter((_, index) => index % 2 === 1);
   const pairs = played.slice(1).map((each, index) => `${kindOf(played[index]!)} ${kindOf(each)}`);
   expect(events.filter((_, index) => index % 2 === 0)).toEqual(played.map(() => "wait"));
-  expect(new Set(pairs).size).toBe(6);
+  expect(new Set(pairs.slice(1)).size).toBe(6);
   expect(played.filter((each) => kindOf(each) === "eviction")).toEqual([
+    "eviction at Heartbeat",
     "eviction at Heartbeat",
     "eviction at Heartbeat",
     "eviction at OffsetCommit",
   ]);
   expect(skip).toBeUndefined();
+});
+
+test("one eviction meets no record in progress, whose commit would tell the application first", async () => {
+  const { events, bursts, drains } = await play({ scenario: "group-events", inputCount: 30 });
+  expect(drains.map((index) => events[index])).toEqual(["eviction at Heartbeat"]);
+  expect(bursts).toEqual([0, 30, 30, 30, 30, 30, 30, 30]);
 });
 
 test("a group that never commits learns of each eviction from a heartbeat", async () => {
