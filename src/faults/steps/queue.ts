@@ -111,7 +111,7 @@ export async function playWhileIdle(
   event: GroupEvent,
   { heartbeatMs }: { readonly heartbeatMs: number },
 ): Promise<string[]> {
-  const play = async () => void (await playWithQueue(run, event, { count: 0, heartbeatMs }));
+  const play = () => playWithQueue(run, event, { count: 0, heartbeatMs }).then(ignore);
   await (run.feed?.whileDrained(play) ?? play());
   return [];
 }
