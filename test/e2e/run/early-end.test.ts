@@ -11,6 +11,7 @@ const BILLING = {
   expect: ["topic:invoices"],
   faults: ["quick"],
   bail: true,
+  recoveryTimeoutMs: 10_000,
 };
 
 describe.concurrent("all formats have the same steps and counts", () => {

@@ -98,7 +98,7 @@ export function parseProcAddress(text: string): Address {
   return { host, port: Number.parseInt(port, 16) };
 }
 
-export function socketsFromProc(pids: readonly number[], cache: SocketCache): TcpSocket[] {
+function socketsFromProc(pids: readonly number[], cache: SocketCache): TcpSocket[] {
   const inodes = new Set(pids.flatMap(socketInodesOf));
   for (const inode of cache.keys()) if (!inodes.has(inode)) cache.delete(inode);
   // A JVM connects to IPv4 addresses through IPv6 sockets. A TCP socket is in no table until it connects or
@@ -149,18 +149,18 @@ function processesFromProc(): ProcessEntry[] {
 }
 
 /** Returns the fields of proc_pid_stat(5) after the program's name, which may contain any character. */
-export function statOf(pid: string): string[] {
+function statOf(pid: string): string[] {
   const stat = textOf(`/proc/${pid}/stat`);
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 
 /** Node reads UTF-8 in one native call, which takes a third less time than any other encoding. */
-export function textOf(path: string): string {
+function textOf(path: string): string {
   return orElse(() => readFileSync(path, "utf8"), "");
 }
 
 /** A process may exit or close a file at any time, and its entries in /proc vanish then. */
-export function orElse<T>(read: () => T, fallback: T): T {
+function orElse<T>(read: () => T, fallback: T): T {
   try {
     return read();
   } catch {
