@@ -17,23 +17,31 @@ export interface MatcherContext {
     | undefined;
   /** Returns Jest's current test, which fails if it has errors when it ends. */
   readonly currentTestIdentity?: (() => { readonly errors?: unknown[] } | undefined) | undefined;
+  /** The errors that Jest gives to the next test that ends. Before 30.5, it has no `currentTestIdentity`. */
+  readonly suppressedErrors?: unknown[] | undefined;
+}
+
+/** Vitest 3 gives a matcher no `task`, but its worker has the current one. */
+const globals = globalThis as { __vitest_worker__?: { current?: MatcherContext["task"] } };
+
+function hooksOf(task = globals.__vitest_worker__?.current): TestHooks | undefined {
+  // Among concurrent tests, Vitest's global `expect` may name another test than the caller.
+  return task?.concurrent === true ? undefined : task?.context;
 }
 
 /** Returns the result of a matcher, and fails its test if that ends first. A fixture's cluster or traffic knows that test. */
 export function tiedToTest<T>(
-  { task, currentTestIdentity }: MatcherContext,
+  { task, currentTestIdentity, suppressedErrors }: MatcherContext,
   subject: object & TestHooks,
   result: Promise<T>,
 ): Promise<T> {
   const error = new Error(
-    "The test has ended before toHaveNoDataLoss() had its result. Write `await` before the expect(), and give the test a timeout that is longer than the matcher's wait.",
+    "The test has ended before toHaveNoDataLoss() had its result. Write `await` before the expect(), and give the test a timeout that is longer than the matcher's wait. Concurrent tests in Jest need 30.5 or later.",
   );
-  const pending = currentTestIdentity?.()?.errors ?? [];
+  const pending = currentTestIdentity?.()?.errors ?? suppressedErrors ?? [];
   pending.push(error);
-  // Among concurrent tests, Vitest's global `expect` may name another test than the caller.
-  const current = task?.concurrent === true ? undefined : task?.context;
   try {
-    (subject.onTestFinished ?? current?.onTestFinished)?.(() => {
+    (subject.onTestFinished ?? hooksOf(task)?.onTestFinished)?.(() => {
       if (pending.includes(error)) throw error;
     });
   } catch {

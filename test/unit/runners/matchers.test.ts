@@ -83,6 +83,14 @@ describe("a matcher that has no result when its test ends", () => {
     expect(errors).toEqual([]);
   });
 
+  test("fails a test of Jest before 30.5", async () => {
+    const suppressedErrors: unknown[] = [];
+    const finish = begin({ suppressedErrors });
+    expect(suppressedErrors.join()).toContain(NOT_AWAITED);
+    await finish();
+    expect(suppressedErrors).toEqual([]);
+  });
+
   describe.concurrent("fails no other test that runs beside it", () => {
     const { promise, resolve } = Promise.withResolvers();
     test("the slow test", () => expect({ audit: () => promise }).toHaveNoDataLoss());
