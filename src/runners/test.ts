@@ -22,6 +22,9 @@ export interface HoldfastFixtures {
 /** Vitest's default for a hook is 10 seconds, which a busy machine can need to describe and close a cluster. */
 const CLOSE_TIMEOUT_MS = 120_000;
 
+type Test = TestAPI<HoldfastFixtures>;
+const testsByFile = new Map<string | undefined, Test>();
+
 expect.extend({ toHaveNoDataLoss });
 export { expect };
 
@@ -32,19 +35,30 @@ export { expect };
  * test.override({ clusterOptions: { nodes: 5 } }); // For this file or suite.
  * test("orders survive", { timeout: 120_000 }, async ({ cluster }) => {});
  */
-export const test: TestAPI<HoldfastFixtures> = base.extend<HoldfastFixtures>({
-  clusterOptions: {},
-  cluster: async ({ clusterOptions, signal, task, onTestFinished, onTestFailed }, use) => {
-    const cluster = await start({ ...inject("clusterOptions"), ...clusterOptions }, signal);
-    // Vitest tears fixtures down before these hooks, in which the test still needs its cluster. The first of a kind runs last.
-    onTestFinished(async () => {
-      if (task.result?.state !== "fail") await cluster.close();
-    }, CLOSE_TIMEOUT_MS);
-    onTestFailed(() => closeAfterFailure(cluster, task), CLOSE_TIMEOUT_MS);
-    cluster.onTestFinished = onTestFinished;
-    await use(cluster);
-  },
+export const test: Test = new Proxy((() => {}) as unknown as Test, {
+  get: (_, name): unknown => Reflect.get(testOfFile(), name),
+  apply: (_, self, args): unknown => Reflect.apply(testOfFile(), self, args),
 });
+
+/** Returns the current file's own `test`. A file's override changes it, and with `isolate: false`, files share this module. */
+function testOfFile(): Test {
+  return testsByFile.getOrInsertComputed(expect.getState().testPath, createTest);
+}
+
+const createTest = (): Test =>
+  base.extend<HoldfastFixtures>({
+    clusterOptions: {},
+    cluster: async ({ clusterOptions, signal, task, onTestFinished, onTestFailed }, use) => {
+      const cluster = await start({ ...inject("clusterOptions"), ...clusterOptions }, signal);
+      // Vitest tears fixtures down before these hooks, in which the test still needs its cluster. The first of a kind runs last.
+      onTestFinished(async () => {
+        if (task.result?.state !== "fail") await cluster.close();
+      }, CLOSE_TIMEOUT_MS);
+      onTestFailed(() => closeAfterFailure(cluster, task), CLOSE_TIMEOUT_MS);
+      cluster.onTestFinished = onTestFinished;
+      await use(cluster);
+    },
+  });
 
 /** Starts a cluster. A timeout of the test aborts only the start, because a running cluster must still tell its state. */
 function start(options: ClusterOptions, timeout: AbortSignal): Promise<Cluster> {

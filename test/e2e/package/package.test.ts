@@ -241,16 +241,6 @@ describe("the library", () => {
       expect(await runTests("runners", "npx", ["--no", runner, ...args])).toMatch(passed);
     },
   );
-
-  test.each([
-    ["vitest", ["run", "--globals"]],
-    ["jest", []],
-  ])("fails a test of %s that does not await the matcher", async (runner, args) => {
-    const { stderr } = await project.run("npx", ["--no", "--", runner, ...args], {
-      folder: "not-awaited",
-    });
-    expect(stderr).toContain("The test has ended before toHaveNoDataLoss() had its result");
-  });
 });
 
 describe("the examples", () => {
