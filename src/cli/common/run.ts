@@ -1,5 +1,6 @@
 import { type Command, CommanderError, Help } from "commander";
-import { type ClusterErrorBody, errorBodyOf } from "../../client/errors.ts";
+import { ignore } from "../../base/ignore.ts";
+import { ClusterError, type ClusterErrorBody, errorBodyOf } from "../../client/errors.ts";
 import { printableLines } from "../../audit/report/text/printable.ts";
 import { EXIT_CODES, exitCodeOf } from "./exit-codes.ts";
 import { printDiagnostic, printResult } from "./output.ts";
@@ -11,24 +12,27 @@ import { printDiagnostic, printResult } from "./output.ts";
 export async function runCommandLine(program: Command, args: readonly string[]): Promise<void> {
   // The arguments after "--" belong to the application of `holdfast run`.
   const isJson = args.find((each) => each === "--json" || each === "--") === "--json";
-  configure(program, isJson);
+  configure(program);
   try {
     await program.parseAsync(args, { from: "user" });
   } catch (error) {
-    if (!(error instanceof CommanderError)) {
-      reportError(errorBodyOf(error), isJson);
-    } else if (error.exitCode !== 0) {
-      // Commander has already printed its message, unless the output is JSON.
+    if (error instanceof CommanderError && error.exitCode === 0) return;
+    // Imported lazily, because a test runs `cluster` again and again.
+    const { withoutSecrets } = await import("../../run/engine/secrets/secrets.ts");
+    // Commander has printed the help in place of an error.
+    if (error instanceof CommanderError && error.code === "commander.help" && !isJson)
       process.exitCode = EXIT_CODES.usage;
-      const message = withoutValues(error.message).replace(/^error: /, "");
-      if (isJson) reportError({ code: "INVALID_ARGUMENT", message }, isJson);
-    }
+    else
+      reportError(
+        errorBodyOf(withoutSecrets(error instanceof CommanderError ? usageErrorOf(error) : error)),
+        isJson,
+      );
   }
 }
 
-/** Removes from commander's message the words that it has not understood, because one may be a password or a token. */
-function withoutValues(message: string): string {
-  return message
+/** Converts commander's error, without the words that it has not understood, because one may be a password or a token. */
+function usageErrorOf({ message }: CommanderError): ClusterError {
+  const shortened = message
     .replace(/^(error: unknown option '(?:--[\w-]*|-.)).*'/su, "$1'")
     .replace(/^(error: unknown command) '.*'/s, "$1")
     .replace(/^(error: too many arguments.*? but got \d+): .*\./s, "$1.")
@@ -36,6 +40,7 @@ function withoutValues(message: string): string {
       /^error: command-argument value '.*' is (invalid for argument)/s,
       "error: a value is $1",
     );
+  return new ClusterError("INVALID_ARGUMENT", shortened.replace(/^error: /, ""));
 }
 
 function reportError(error: ClusterErrorBody, isJson: boolean): void {
@@ -45,18 +50,14 @@ function reportError(error: ClusterErrorBody, isJson: boolean): void {
 }
 
 /** Configures a command and all its subcommands, which inherit nothing through `addCommand`. */
-function configure(command: Command, isJson: boolean): void {
+function configure(command: Command): void {
   command.exitOverride().helpOption("-h, --help", "Show this help");
   command.configureHelp({
     ...command.configureHelp(),
     // The list of commands is easier to scan without "[options]" after most names.
     subcommandTerm: (subcommand) => new Help().subcommandTerm(subcommand).replace(" [options]", ""),
   });
-  command.configureOutput({
-    outputError(text, write) {
-      if (!isJson) write(withoutValues(text));
-    },
-  });
+  command.configureOutput({ outputError: ignore });
   if (command.commands.length > 0) command.helpCommand("help [command]", "Show a command's help");
-  for (const subcommand of command.commands) configure(subcommand, isJson);
+  for (const subcommand of command.commands) configure(subcommand);
 }

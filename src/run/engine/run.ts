@@ -19,6 +19,7 @@ import type { RunOptions } from "./options/options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./saved/replay.ts";
 import { reportDirectoryOf, withReportDirectory } from "./saved/report-directory.ts";
 import { clearDirectory } from "./saved/run-directory.ts";
+import { withoutSecrets } from "./secrets/secrets.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
@@ -41,7 +42,6 @@ export function run(options: RunOptions): Promise<RunReport> {
  */
 export async function runInTest(options: RunOptions): Promise<RunReport> {
   checkPlatform();
-  checkOptions("run", options);
   const printed = new Set<string>();
   const reporter: Reporter = {
     onRun: () => reporter,
@@ -53,10 +53,12 @@ export async function runInTest(options: RunOptions): Promise<RunReport> {
     },
   };
   try {
+    checkOptions("run", options);
     return await run({ ...withAbsolutePaths(options), reporters: options.reporters ?? [reporter] });
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
-    throw new ClusterError(error.code, inLibraryTerms(error.message), { cause: error.cause });
+    const { code, message, cause } = error;
+    throw withoutSecrets(new ClusterError(code, inLibraryTerms(message), { cause }));
   }
 }
 

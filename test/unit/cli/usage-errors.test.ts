@@ -1,7 +1,9 @@
+import { inspect } from "node:util";
 import type { Command } from "commander";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runCommandLine } from "../../../src/cli/common/run.ts";
 import { holdfastProgram } from "../../../src/cli/program.ts";
+import { explore, run, type RunOptions } from "../../../src/index.ts";
 import { readCommandLine } from "../../../src/server/process/command-line.ts";
 
 const SECRET = "s3cr3t";
@@ -62,6 +64,34 @@ test.for([
     expect(text).not.toContain(SECRET);
   }
 });
+
+const DATABASE = `postgres://shop:${SECRET}@127.0.0.1/shop`;
+
+test.for([
+  ["run", "--list", "--feed", "topic:orders", "--expect", `psql ${DATABASE} -Atc "select 1"`],
+  ["run", "--list", "--expect", "topic:invoices", "--feed", `shop:${SECRET}@127.0.0.1:8080/orders`],
+  ["run", "--recovery-timeout", DATABASE],
+  ["explore", "--jobs", DATABASE],
+  ["audit", "--failed-writes", DATABASE],
+])("a usage error hides the password in %j %j %j %j", async (args) => {
+  for (const json of [[], ["--json"]]) {
+    const text = await usageErrorOf([...args, ...json, "--", "node", "service.js"]);
+    expect(text).toContain("shop:[hidden]@127.0.0.1");
+    expect(text).not.toContain(SECRET);
+  }
+});
+
+test.for([{ expect: `psql ${DATABASE}` }, { profile: DATABASE }, { [DATABASE]: true }])(
+  "run() and explore() hide the password in %j",
+  async (invalid) => {
+    const options = { command: ["node"], feed: "topic:orders", ...invalid } as RunOptions;
+    for (const start of [run, explore]) {
+      const error: unknown = await start(options).catch((thrown: unknown) => thrown);
+      expect(error).toMatchObject({ code: "INVALID_ARGUMENT" });
+      expect(inspect(error)).not.toContain(SECRET);
+    }
+  },
+);
 
 test.for([
   [["audit", `--urll=${SECRET}`], "error: unknown option '--urll'\n"],

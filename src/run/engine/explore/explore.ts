@@ -8,6 +8,7 @@ import type { ExplorationDetails } from "../../../audit/report/model/exploration
 import { emptyReportOf } from "../jobs/empty-report.ts";
 import type { Remark } from "../../../audit/report/exploration/doubts.ts";
 import { reportDirectoryOf, withReportDirectory } from "../saved/report-directory.ts";
+import { withoutSecrets } from "../secrets/secrets.ts";
 import { PROGRESS_INTERVAL_MS, Reporters } from "../trial/reporters.ts";
 import { trial } from "../trial/trial.ts";
 import { type ExploreConfig, exploreConfigOf } from "./config.ts";
@@ -29,7 +30,7 @@ export async function explore(
     const config = await checkedConfigOf(options).catch(async (error: unknown) => {
       // A directory without a readable exploration has nothing that could be merged.
       if (path !== undefined) await new ExplorationDirectory(path).markOutdated().catch(ignore);
-      throw error;
+      throw withoutSecrets(error);
     });
     return await exploreIn(
       new ExplorationDirectory(options.report),

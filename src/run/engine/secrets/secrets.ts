@@ -3,6 +3,7 @@ import { escapedInUrl } from "../../application/delivery/common/request-step.ts"
 import { longFormOf } from "../../application/addresses/dependency-option.ts";
 import { pathsInUrl, secretsInUrl } from "../../application/addresses/location.ts";
 import { type Environment, processesOf } from "../../application/processes/spec.ts";
+import { ClusterError } from "../../../client/errors.ts";
 import { propertiesText } from "../../../kit/control/api/client-config.ts";
 import type { RunOptions } from "../options/options.ts";
 
@@ -39,6 +40,8 @@ const SECRET_POSITIONS = [
   ),
   // postgres://app:SECRET@db
   /(:\/\/[^\s/:@]*:)([^\s/]+)(?=@)/g,
+  // app:SECRET@db:5432, app:SECRET@db/shop. Without a port or a path, it may be an email address or an image.
+  /((?<![^\s"'=])[\w.-]+:)([^\s/]+)(?=@[\w.-]+(?::\d+\b|\/))/g,
   // password=SECRET, "password": "SECRET", [password] => SECRET
   after(String.raw`(?:${SECRET_WORD}|;pwd)${SEPARATOR}`, /(?:Bearer |Basic )?[^\s"'&;,]+/),
   // --password SECRET
@@ -96,6 +99,12 @@ export class Redactor {
     // A quote or a space in one secret may have ended another one around it. The second pass hides the rest of that one.
     return replaceAt(SECRET_POSITIONS, replaceAt(SECRET_POSITIONS, rest, hide), hide);
   }
+}
+
+/** Hides the secrets in a usage error, which may quote an option. So may its cause, which is dropped. Other errors stay as they are. */
+export function withoutSecrets(error: unknown): unknown {
+  if (!(error instanceof ClusterError) || error.code !== "INVALID_ARGUMENT") return error;
+  return new ClusterError(error.code, new Redactor([], process.env).redact(error.message));
 }
 
 /** A feed may save thousands of values, one by one, so they are looked up and not compiled into a pattern. */
