@@ -79,13 +79,18 @@ async function audit(options: Options): Promise<void> {
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
       : await auditSaved(options.from, given);
   const screen = (...pointers: [string, string][]): string =>
-    formatScreen(summaryOf(report), pointers, hasColor(), liveColumns() ?? undefined);
+    formatScreen(
+      summaryOf(report),
+      pointers,
+      !options.json && hasColor(),
+      liveColumns() ?? undefined,
+    );
   try {
     const text =
       options.report === undefined
         ? screen()
         : screen(["Report", await save(report, options.report)]);
-    printReport({ json: report, text }, options.json === true);
+    printReport({ json: { ...report, summary: text }, text }, options.json === true);
   } catch (error) {
     // The verdict does not depend on the files. With --json, the error is the only document.
     if (options.json !== true) print(screen());

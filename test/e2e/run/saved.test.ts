@@ -21,7 +21,8 @@ describe.concurrent("a saved run", () => {
     const files = contentsOf(directory);
 
     const audit = await holdfast("audit --from holdfast-report --json", { folder });
-    expect([audit.code, JSON.parse(audit.stdout)]).toEqual([3, original]);
+    const summary = expect.stringContaining("FAILED") as string;
+    expect([audit.code, JSON.parse(audit.stdout)]).toEqual([3, { ...original, summary }]);
 
     const replay = await holdfast(`${run.replay!.replace("holdfast ", "")} --timeout 3m`, {
       folder,

@@ -1,6 +1,5 @@
 import json
 import os
-import re
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
@@ -168,7 +167,7 @@ class Cluster:
         """
         __tracebackhide__ = True
         self._reject_in_scenario("audit")
-        command = engine_command("audit")
+        command = engine_command("audit", "--json")
         command += [f"--topic={each}" for each in _list_of(topics)]
         command += [f"--guarantee={each}" for each in _list_of(guarantee)]
         command += [f"--fail-on={each}" for each in _list_of(fail_on)]
@@ -191,17 +190,18 @@ class Cluster:
             capture_output=True,
             encoding="utf-8",
         )
-        output = (audit.stdout + audit.stderr).strip()
-        if audit.returncode in (_FAILED, _INCONCLUSIVE):
-            raise AssertionError(output)
         if audit.returncode == _USAGE_ERROR:
-            raise HoldfastError("INVALID_ARGUMENT", output)
-        if audit.returncode != 0:
+            raise HoldfastError("INVALID_ARGUMENT", json.loads(audit.stdout)["error"]["message"])
+        if audit.returncode not in (0, _FAILED, _INCONCLUSIVE):
+            output = (audit.stdout + audit.stderr).strip()
             raise HoldfastError("INTERNAL", f"The audit exited with {audit.returncode}: {output}")
-        text = " ".join(output.split())
-        assumed = [f'{each}profile="kafka".' for each in re.findall("Assumed for .*?: try ", text)]
-        for line in re.findall(r"Allowed, and not tested: .*?\.(?!\S)", text) + assumed:
-            print(f"holdfast: {line}")
+        result = json.loads(audit.stdout)
+        if audit.returncode != 0:
+            raise AssertionError(result["summary"])
+        if allowed := result.get("allowed"):
+            print(f"holdfast: Allowed, and not tested: {', '.join(allowed)}.")
+        for each in result["assumptions"]:
+            print(f'holdfast: {each["statement"]}: try profile="kafka".')
 
     def audit(
         self,

@@ -1,4 +1,4 @@
-// Formats the assumptions of a pass. The pytest and JUnit packages match the start and the end of each line.
+// Formats the assumptions of a pass.
 import type { CodedAssumption } from "../../checks/results/types.ts";
 import { agree, formatList, list } from "../text/grammar.ts";
 import type { Assumption } from "../model/types.ts";
@@ -50,16 +50,20 @@ export function describeAssumptions(all: readonly CodedAssumption[], remedy: Rem
     `${text}: try ${isAboutFsync ? (remedy.forFsync ?? remedy.text) : remedy.text}.`;
   const hasFsync = all.some(({ code }) => code === "fsync");
   const behaviors = all.flatMap(({ code, topics }) =>
-    isConfig(code)
-      ? []
-      : advise(`Assumed${forTopics(topics)}: ${BEHAVIORS[code]}`, code === "flush-interval"),
+    isConfig(code) ? [] : advise(statementOf({ code, topics }), code === "flush-interval"),
   );
   return [...describeConfigs(all).map((text) => advise(text, hasFsync)), ...behaviors];
 }
 
-/** Adds the message to an assumption. */
+/** Adds the texts to an assumption. */
 export function describeAssumption(assumption: CodedAssumption, remedy: Remedy): Assumption {
-  return { ...assumption, message: describeAssumptions([assumption], remedy).join(" ") };
+  const message = describeAssumptions([assumption], remedy).join(" ");
+  return { ...assumption, statement: statementOf(assumption), message };
+}
+
+function statementOf({ code, topics }: CodedAssumption): string {
+  if (isConfig(code)) return describeConfigs([{ code, topics }]).join(" ");
+  return `Assumed${forTopics(topics)}: ${BEHAVIORS[code]}`;
 }
 
 function describeConfigs(all: readonly CodedAssumption[]): string[] {

@@ -182,6 +182,8 @@ export interface Warning {
 
 /** A default of Holdfast on which a result rests. A value that the user has set is no assumption. */
 export interface Assumption extends CodedAssumption {
+  /** The message without its advice, which the pytest and JUnit packages give in their own terms. Older saved runs lack it. */
+  readonly statement?: string | undefined;
   /** What was assumed, what Kafka does, and how to test without it. */
   readonly message: string;
 }

@@ -153,7 +153,14 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
   findings: z.array(finding),
   warnings: z.array(warning).describe("What else is worth knowing. It does not change the verdict"),
   assumptions: z
-    .array(z.object({ code: z.enum(ASSUMPTION_CODES), topics: texts, message: z.string() }))
+    .array(
+      z.object({
+        code: z.enum(ASSUMPTION_CODES),
+        topics: texts,
+        statement: z.string().optional(),
+        message: z.string(),
+      }),
+    )
     .describe("The defaults of Holdfast on which the result rests, and which Apache Kafka lacks"),
   target: z.object({ kind: z.enum(TARGET_KINDS), name: z.string() }),
   profile: z.enum(["durable", "kafka"]),

@@ -1,5 +1,10 @@
 import { expect, test } from "vitest";
 import { assumptionsOf } from "../../../../../src/cli/cluster/owner.ts";
+import { ASSUMPTION_CODES } from "../../../../../src/audit/checks/results/types.ts";
+import {
+  describeAssumption,
+  KAFKA_PROFILE,
+} from "../../../../../src/audit/report/findings/assumptions.ts";
 import { combine } from "../../../../../src/audit/report/combine.ts";
 import { conclusionOf } from "../../../../../src/audit/report/summary/verdict.ts";
 import { ClusterState } from "../../../../../src/timeline/cluster-events.ts";
@@ -115,4 +120,9 @@ test.for([
   expect(
     assumptionsOf({ profile: "durable", ...spec }, brokerCount).map(({ code }) => code),
   ).toEqual(codes);
+});
+
+test.for(ASSUMPTION_CODES)("the statement of %s is its message without the advice", (code) => {
+  const { statement, message } = describeAssumption({ code, topics: ["a"] }, KAFKA_PROFILE.flag);
+  expect(message).toBe(`${statement}: try --profile kafka.`);
 });

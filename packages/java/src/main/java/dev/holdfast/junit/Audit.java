@@ -3,19 +3,15 @@ package dev.holdfast.junit;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * The result of an audit.
  *
  * @param verdict the outcome
  * @param summary the text of {@code holdfast audit}: each finding with its cause, fix and trace
+ * @param caveats a line for the risks that were allowed, and one for each assumed default
  */
-public record Audit(Verdict verdict, String summary) {
-  private static final Pattern ASSUMED = Pattern.compile("Assumed for .*?: try ");
-  private static final Pattern ALLOWED =
-      Pattern.compile("Allowed, and not tested: .*?\\.(?!\\S)");
+public record Audit(Verdict verdict, String summary, List<String> caveats) {
   private static final Set<String> PRINTED = ConcurrentHashMap.newKeySet();
 
   /**
@@ -26,13 +22,6 @@ public record Audit(Verdict verdict, String summary) {
    */
   public void assertPassed() {
     if (verdict != Verdict.PASSED) throw new AssertionError(summary);
-    Stream.concat(find(ALLOWED, "").stream(), find(ASSUMED, "withProfile(Profile.KAFKA).").stream())
-        .filter(PRINTED::add)
-        .forEach(line -> System.err.println("holdfast: " + line));
-  }
-
-  private List<String> find(Pattern sentence, String ending) {
-    String unwrapped = summary.replaceAll("\\s+", " ");
-    return sentence.matcher(unwrapped).results().map(match -> match.group() + ending).toList();
+    caveats.stream().filter(PRINTED::add).forEach(line -> System.err.println("holdfast: " + line));
   }
 }

@@ -16,7 +16,7 @@ final class AuditCommand {
   private AuditCommand() {}
 
   static Audit run(Path launcher, URI controlUrl, AuditOptions options) {
-    List<String> arguments = new ArrayList<>(List.of("audit"));
+    List<String> arguments = new ArrayList<>(List.of("audit", "--json"));
     arguments.addAll(options.arguments());
     Process process =
         Engine.spawn(launcher, arguments, Map.of("HOLDFAST_CONTROL_URL", controlUrl.toString()));
@@ -40,13 +40,33 @@ final class AuditCommand {
 
   private static Audit auditOf(int exitCode, String output) {
     return switch (exitCode) {
-      case 0 -> new Audit(Verdict.PASSED, output);
-      case 3 -> new Audit(Verdict.FAILED, output);
-      case 4 -> new Audit(Verdict.INCONCLUSIVE, output);
-      case 2 -> throw new HoldfastException(ErrorCode.INVALID_ARGUMENT, output);
+      case 0 -> auditOf(Verdict.PASSED, documentIn(output));
+      case 3 -> auditOf(Verdict.FAILED, documentIn(output));
+      case 4 -> auditOf(Verdict.INCONCLUSIVE, documentIn(output));
+      case 2 -> {
+        Map<String, Object> error = Json.get(documentIn(output), "error");
+        throw new HoldfastException(ErrorCode.INVALID_ARGUMENT, Json.get(error, "message"));
+      }
       default ->
           throw new HoldfastException(
               ErrorCode.INTERNAL, "The audit exited with code " + exitCode + ": " + output);
     };
+  }
+
+  private static Audit auditOf(Verdict verdict, Map<String, Object> report) {
+    List<String> caveats = new ArrayList<>();
+    List<String> allowed = report.containsKey("allowed") ? Json.get(report, "allowed") : List.of();
+    if (!allowed.isEmpty()) {
+      caveats.add("Allowed, and not tested: " + String.join(", ", allowed) + ".");
+    }
+    for (var each : Json.<List<Map<String, Object>>>get(report, "assumptions")) {
+      caveats.add(Json.get(each, "statement") + ": try withProfile(Profile.KAFKA).");
+    }
+    return new Audit(verdict, Json.get(report, "summary"), List.copyOf(caveats));
+  }
+
+  /** The output also has the lines of stderr, such as the progress of a long audit. */
+  private static Map<String, Object> documentIn(String output) {
+    return Json.parse(output.lines().filter(line -> line.startsWith("{")).findAny().orElse(output));
   }
 }
