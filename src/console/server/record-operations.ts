@@ -3,6 +3,7 @@ import { partitionForKey } from "../../client/partitioner.ts";
 import { Limiter } from "../../base/limiter.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../client/send-request.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { isInternalTopic } from "../../protocol/topic-names.ts";
 import type { ConsoleOperations } from "../api/operations.ts";
 import type { NewRecord, ProducedRecord, RecordPage, RecordQuery } from "../api/records.ts";
@@ -15,7 +16,7 @@ import { TopicSource } from "./records/topic-source.ts";
 /** Each read may hold its whole byte budget in memory. */
 const MAX_CONCURRENT_READS = 4;
 /** The errors that a leader returns only before the append. After any other, the record may be in its log. */
-const REJECTED_BEFORE_APPEND = /\((NOT_ENOUGH_REPLICAS|TOPIC_AUTHORIZATION_FAILED)\)$/;
+const REJECTED_BEFORE_APPEND = new Set(["NOT_ENOUGH_REPLICAS", "TOPIC_AUTHORIZATION_FAILED"]);
 
 export function recordOperationsOf(cluster: Attachment) {
   const reads = new Limiter(MAX_CONCURRENT_READS);
@@ -78,9 +79,9 @@ async function produce(
     return { partition, offset: checked(action, result).baseOffset };
   } catch (error) {
     if (!(error instanceof ClusterError) || error.code === "INVALID_ARGUMENT") throw error;
-    const outcome = REJECTED_BEFORE_APPEND.test(error.message)
-      ? "was not stored"
-      : "may have been stored";
+    const { cause } = error;
+    const isRejected = cause instanceof KafkaError && REJECTED_BEFORE_APPEND.has(cause.errorName);
+    const outcome = isRejected ? "was not stored" : "may have been stored";
     throw new ClusterError(error.code, `The record ${outcome}. ${error.message}`, { cause: error });
   }
 }

@@ -25,8 +25,9 @@ const CODES: Partial<Record<ErrorName, ClusterErrorCode>> = {
 export function checked<T extends Outcome>(action: string, outcome: T | undefined): T {
   if (outcome?.errorCode === 0) return outcome;
   const name = errorName(outcome?.errorCode ?? -1);
-  const { message } = new KafkaError(name, outcome?.errorMessage ?? undefined);
-  throw new ClusterError(CODES[name] ?? "INVALID_STATE", `Cannot ${action}: ${message} (${name})`);
+  const cause = new KafkaError(name, outcome?.errorMessage ?? undefined);
+  const message = `Cannot ${action}: ${cause.message} (${name})`;
+  throw new ClusterError(CODES[name] ?? "INVALID_STATE", message, { cause });
 }
 
 /** Turns a failed request into null, for `Promise.catch`. Any other error is a bug, and is rethrown. */

@@ -1,4 +1,5 @@
 // Describes the differences between two samples, for the timeline.
+import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import type { ClusterEvent, PartitionSummary } from "../../api/types.ts";
 import type { Sample } from "./sample.ts";
 
@@ -10,7 +11,7 @@ const MAX_DESCRIPTIONS = 3;
 
 /** Returns what has changed from one sample to the next. */
 export function changesBetween(before: Sample, after: Sample): Change[] {
-  const pairs = [...after.topics].flatMap(([name, { topicId, partitions }]) => {
+  const pairs = topicsOf(after).flatMap(([name, { topicId, partitions }]) => {
     const known = before.topics.get(name);
     if (known?.topicId !== topicId) return [];
     return partitions.map((now) => [known.partitions[now.partition] ?? now, now] as const);
@@ -22,6 +23,11 @@ export function changesBetween(before: Sample, after: Sample): Change[] {
     ...merged(pairs.flatMap(([old, now]) => leaderChanges(old, now))),
     ...merged(pairs.flatMap(([old, now]) => isrChanges(old, now))),
   ];
+}
+
+/** Puts the user's own topics first, because they make a better example than an internal one. */
+function topicsOf({ topics }: Sample) {
+  return [...topics].sort(([a], [b]) => Number(isInternalTopic(a)) - Number(isInternalTopic(b)));
 }
 
 function controllerChanges({ quorum: old }: Sample, { quorum: now }: Sample): Change[] {
@@ -46,7 +52,7 @@ function brokerChanges(before: Sample, after: Sample): Change[] {
 
 function topicChanges(before: Sample, after: Sample): Change[] {
   const onlyIn = (one: Sample, other: Sample, verb: string) =>
-    [...one.topics]
+    topicsOf(one)
       .filter(([name, { topicId }]) => other.topics.get(name)?.topicId !== topicId)
       .map(([name]) => change("topic", "info", `Topic ${name} was ${verb}`));
   return [...onlyIn(before, after, "deleted"), ...onlyIn(after, before, "created")];
@@ -72,8 +78,7 @@ function isrChanges(old: PartitionSummary, now: PartitionSummary): Change[] {
 function merged(changes: readonly Change[]): Change[] {
   return [...Map.groupBy(changes, ({ severity }) => severity).values()].flatMap((similar) => {
     if (similar.length <= MAX_DESCRIPTIONS) return similar;
-    // The user's own topics matter more than the internal ones, whose names start with "__".
-    const example = similar.find(({ description }) => !description.includes("__")) ?? similar[0];
+    const [example] = similar;
     const description = `${example.description} (and ${similar.length - 1} similar changes)`;
     return change(example.kind, example.severity, description);
   });

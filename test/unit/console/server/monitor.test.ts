@@ -188,6 +188,15 @@ test("the loss of a broker that leads 10,000 partitions is three events", () => 
   ]);
 });
 
+test("the example of many changes is about a topic of the user", () => {
+  const topic = sampleOf({}).topics.get("t")!;
+  const names = ["__consumer_offsets", "shop__a", "shop__b", "shop__c"];
+  const after = { ...EMPTY_SAMPLE, topics: new Map(names.map((name) => [name, topic])) };
+  expect(changesBetween(EMPTY_SAMPLE, after)).toMatchObject([
+    { description: "Topic shop__a was created (and 3 similar changes)" },
+  ]);
+});
+
 describe("the monitor", () => {
   function setUp() {
     const clock = new ManualClock();
