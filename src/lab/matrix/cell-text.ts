@@ -4,7 +4,7 @@ import type { Profile } from "../../server/config/profiles.ts";
 import { type CellFaultKind, type Row, type Variant, VARIANTS } from "./cells.ts";
 import { expect, type Expectation, type Loss, LOSSES } from "./expectation.ts";
 import type { Cell } from "./grid.ts";
-import { type CellRun, hasLoss } from "./results.ts";
+import { type CellReport, type CellRun, hasLoss } from "./results.ts";
 import { allowedAnomalies, ANOMALIES, type Anomaly } from "./transactions.ts";
 
 /** The configurations of a row, or a single one, with the ISR size at the time of the fault. */
@@ -19,6 +19,14 @@ export function cellText({ row, kind }: Cell, profile: Profile): string {
   if ("configs" in row) return expectedText(row, kind, profile);
   const anomalies = allowedAnomalies(row, kind).map((anomaly) => ANOMALIES[anomaly]);
   return anomalies.join(", ") || "atomic and durable";
+}
+
+/** Returns whether a cell may lose records under any variant of its fault. */
+export function guaranteeOf({ row, kind }: Cell, profile: Profile): CellReport["guarantee"] {
+  if (!("configs" in row)) return allowedAnomalies(row, kind).length > 0 ? "may-lose" : "keeps-all";
+  if (row.configs.every(({ acks }) => acks === 0)) return "none";
+  const mayLose = expectationsOf(row, kind, profile).some(({ allowed }) => allowed.length > 0);
+  return mayLose ? "may-lose" : "keeps-all";
 }
 
 /** Describes the outcome of a fault's mildest variant, and then what the other variants add. */

@@ -59,6 +59,7 @@ export interface CellReport {
   readonly cell: string;
   readonly configuration: string;
   readonly fault: CellFaultKind;
+  readonly guarantee: "keeps-all" | "may-lose" | "none";
   readonly expected: string;
   readonly observed: string;
   /**

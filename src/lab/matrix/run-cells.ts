@@ -2,7 +2,7 @@
 import { must } from "../../base/assert.ts";
 import { holdfastCommand } from "../../audit/report/text/command.ts";
 import type { Profile } from "../../server/config/profiles.ts";
-import { cellText, observedText } from "./cell-text.ts";
+import { cellText, guaranteeOf, observedText } from "./cell-text.ts";
 import { VARIANTS } from "./cells.ts";
 import { expect } from "./expectation.ts";
 import { type Cell, type CellGroup, cellName, faultOf, groupsOf, topicsOf } from "./grid.ts";
@@ -86,6 +86,7 @@ function reportOf(cell: Cell, runs: readonly CellRun[], { profile }: LabPlan): C
     cell: cellName(cell),
     configuration: cell.row.name,
     fault: cell.kind,
+    guarantee: guaranteeOf(cell, profile),
     expected: cellText(cell, profile),
     observed: observedText(runs),
     result:

@@ -118,16 +118,11 @@ ${run?.timeline ? timelineOf(run.timeline) : null}
 function toneOf(cell: CellReport): Tone {
   if (cell.result === "violation") return "failed";
   if (cell.runs.some(hasLoss) || missingCountOf(cell) > 0) return "warning";
-  return mustKeepAll(cell) ? "passed" : "possible";
+  return cell.guarantee === "keeps-all" ? "passed" : "possible";
 }
 
-function mustKeepAll({ expected }: CellReport): boolean {
-  return /^(no loss[^;]*|atomic and durable)$/.test(expected);
-}
-
-function expectedLabel(cell: CellReport): string {
-  if (cell.expected === "no guarantee") return "No guarantee";
-  return mustKeepAll(cell) ? "Must keep all" : "May lose";
+function expectedLabel({ guarantee }: CellReport): string {
+  return { "keeps-all": "Must keep all", "may-lose": "May lose", none: "No guarantee" }[guarantee];
 }
 
 function observedLabel(cell: CellReport): string {

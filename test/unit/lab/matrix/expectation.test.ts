@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { cellText } from "../../../../src/lab/matrix/cell-text.ts";
+import { cellText, guaranteeOf } from "../../../../src/lab/matrix/cell-text.ts";
 import { FAULT_KINDS, ROWS } from "../../../../src/lab/matrix/cells.ts";
 import { selectCells } from "../../../../src/lab/matrix/grid.ts";
 
@@ -69,6 +69,15 @@ describe("docs/broker/durability.md", () => {
     for (const kind of FAULT_KINDS) expect(cellText({ row, kind }, "durable")).toBe("no guarantee");
     expect(PAGE).toContain("With `acks=0` nothing is acknowledged, so there is no guarantee");
   });
+});
+
+test.for(["durable", "kafka"] as const)("each guarantee agrees with its text in %s", (profile) => {
+  for (const cell of selectCells([])) {
+    const text = cellText(cell, profile);
+    const loss = text === "no guarantee" ? "none" : "may-lose";
+    const keepsAll = /^(no loss[^;]*|atomic and durable)$/.test(text);
+    expect(guaranteeOf(cell, profile), text).toBe(keepsAll ? "keeps-all" : loss);
+  }
 });
 
 describe("the kafka profile", () => {
