@@ -21,7 +21,7 @@ import {
 } from "./config-describe.ts";
 import { specOf } from "../config/keys.ts";
 import { ignoredKeysMessage } from "../config/kafka-keys.ts";
-import { noEffectDocOf } from "../config/notices.ts";
+import { noEffectReasonOf } from "../config/notices.ts";
 import type { LayeredConfig } from "../config/layers.ts";
 import { alterLoggers, checkNodeId } from "./config-loggers.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
@@ -304,8 +304,8 @@ export class ConfigAdmin {
       logger.info({ resourceType, resourceName, keys }, "Config altered by a client");
       if (resourceType !== BROKER_RESOURCE) continue;
       for (const key of keys) {
-        const doc = noEffectDocOf(key, this.#dependencies.layers().config);
-        if (doc !== null) logger.warn({}, ignoredKeysMessage([key], doc));
+        const reason = noEffectReasonOf(key, this.#dependencies.layers().config);
+        if (reason !== null) logger.warn({}, ignoredKeysMessage([key], reason));
       }
     }
   }

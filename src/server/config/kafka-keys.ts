@@ -19,9 +19,6 @@ import {
   withoutDefault,
 } from "./spec.ts";
 
-/** The prefix of the documentation of every ignored key. The reason follows it. */
-export const NO_EFFECT = "No effect: ";
-
 /**
  * Kafka's configs that have no effect in Holdfast, grouped by reason. They are validated and
  * described as in Kafka, and any that are set are logged at startup. When you implement one, move
@@ -378,16 +375,17 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...UNSTABLE,
 };
 
-/** Returns the log message for ignored keys that share the documentation `doc`. */
-export function ignoredKeysMessage(names: readonly string[], doc: string): string {
-  return `Ignoring ${names.join(", ")}: ${doc.slice(NO_EFFECT.length, -1)}`;
+/** Returns the log message for ignored keys that share a reason. */
+export function ignoredKeysMessage(names: readonly string[], reason: string): string {
+  return `Ignoring ${names.join(", ")}: ${reason}`;
 }
 
 function keys(
   reason: string,
   table: Readonly<Record<string, ConfigSpec<unknown>>>,
 ): Readonly<Record<string, ConfigSpec<unknown>>> {
+  const ignored = { noEffectReason: reason, doc: `No effect: ${reason}.` };
   return Object.fromEntries(
-    Object.entries(table).map(([key, spec]) => [key, { ...spec, doc: `${NO_EFFECT}${reason}.` }]),
+    Object.entries(table).map(([key, spec]) => [key, { ...spec, ...ignored }]),
   );
 }

@@ -2,7 +2,7 @@ import { addressText, isLoopback } from "../../base/address.ts";
 import { nearestName } from "../../base/nearest-name.ts";
 import { allKeys, type BrokerConfig, type BrokerValues, specOf } from "./keys.ts";
 import { listenerPrefixOf } from "./tls.ts";
-import { ignoredKeysMessage, NO_EFFECT } from "./kafka-keys.ts";
+import { ignoredKeysMessage } from "./kafka-keys.ts";
 import { clientListenerNames, controllerEndPoints, rawListenerConfig } from "./listeners.ts";
 import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
 import {
@@ -23,7 +23,7 @@ export interface Notice {
   readonly message: string;
 }
 
-const UNUSED_SECURITY_DOC = `${NO_EFFECT}TLS and SASL configs apply only to listeners that use them.`;
+const UNUSED_SECURITY = "TLS and SASL configs apply only to listeners that use them";
 
 /**
  * Returns the startup messages for a valid config: keys without effect, and values that do not suit
@@ -86,19 +86,15 @@ export function nearestKey(key: string): string | null {
   return nearestName(key, names);
 }
 
-/**
- * Returns the documentation of a key that has no effect, which gives the reason. Returns null for
- * any other key.
- */
-export function noEffectDocOf(key: string, values: BrokerValues): string | null {
-  if (supportOf(key, values) === "unused") return UNUSED_SECURITY_DOC;
-  const doc = specOf(withoutListenerPrefix(key))?.doc;
-  return doc?.startsWith(NO_EFFECT) === true ? doc : null;
+/** Returns why a key has no effect, or null for any other key. */
+export function noEffectReasonOf(key: string, values: BrokerValues): string | null {
+  if (supportOf(key, values) === "unused") return UNUSED_SECURITY;
+  return specOf(withoutListenerPrefix(key))?.noEffectReason ?? null;
 }
 
 /** Whether a key is neither a config nor a form of one that applies to a listener. */
 export function isUnknownKey(key: string, values: BrokerValues): boolean {
-  const isKnown = specOf(key) !== undefined || noEffectDocOf(key, values) !== null;
+  const isKnown = specOf(key) !== undefined || noEffectReasonOf(key, values) !== null;
   return !isKnown && supportOf(key, values) === "other";
 }
 
@@ -107,16 +103,16 @@ function ignoredKeys(given: ReadonlyMap<string, Setting>, values: BrokerValues):
   const notices: Notice[] = [];
   const keysByReason = new Map<string, string[]>();
   for (const [key, setting] of given) {
-    const doc = noEffectDocOf(key, values);
-    if (doc !== null) keysByReason.set(doc, [...(keysByReason.get(doc) ?? []), key]);
+    const reason = noEffectReasonOf(key, values);
+    if (reason !== null) keysByReason.set(reason, [...(keysByReason.get(reason) ?? []), key]);
     if (isUnknownKey(key, values)) {
       notices.push({ level: "warn", message: unknownKeyMessage(setting) });
     }
   }
-  for (const [doc, keys] of keysByReason) {
+  for (const [reason, keys] of keysByReason) {
     // An operator who sets security configs may believe that the node is protected.
-    const level = doc === UNUSED_SECURITY_DOC ? "warn" : "info";
-    notices.push({ level, message: ignoredKeysMessage(keys, doc) });
+    const level = reason === UNUSED_SECURITY ? "warn" : "info";
+    notices.push({ level, message: ignoredKeysMessage(keys, reason) });
   }
   return notices;
 }

@@ -34,6 +34,8 @@ export interface ConfigSpec<T> {
   readonly kafkaDefaultText?: string;
   /** The documentation shown by DescribeConfigs, `--help-config` and the reference page. */
   readonly doc: string;
+  /** Why Holdfast ignores the key, if it does. */
+  readonly noEffectReason?: string;
   readonly updateMode: UpdateMode;
   /**
    * Whether the key is internal in Kafka. Internal keys are left out of the documentation, and of
