@@ -27,6 +27,8 @@ export type ClusterErrorCode =
 export interface ClusterErrorBody {
   readonly code: ClusterErrorCode;
   readonly message: string;
+  /** Set if a scenario was cancelled: `unused` before its first request or fault. @internal */
+  readonly cancellation?: "begun" | "unused" | undefined;
 }
 
 const BRAND = Symbol.for("holdfast.ClusterError");
@@ -35,6 +37,8 @@ const BRAND = Symbol.for("holdfast.ClusterError");
 export class ClusterError extends Error {
   override readonly name = "ClusterError";
   readonly code: ClusterErrorCode;
+  /** @internal */
+  declare readonly cancellation?: ClusterErrorBody["cancellation"];
 
   constructor(code: ClusterErrorCode, message: string, options?: { readonly cause?: unknown }) {
     super(message, options);
@@ -56,7 +60,8 @@ export class ClusterError extends Error {
 
 /** Converts any error to JSON. One that is not a ClusterError is a bug, and keeps its stack trace. */
 export function errorBodyOf(error: unknown): ClusterErrorBody {
-  if (error instanceof ClusterError) return { code: error.code, message: error.message };
+  if (error instanceof ClusterError)
+    return { code: error.code, message: error.message, cancellation: error.cancellation };
   const details = error instanceof Error ? error.stack : undefined;
   return { code: "INTERNAL", message: details ?? String(error) };
 }

@@ -1,11 +1,10 @@
 // How a step learns that its user has cancelled it: its next call of the session rejects.
-import { ClusterError, messageOf } from "../client/errors.ts";
+import { ClusterError, errorBodyOf } from "../client/errors.ts";
 import type { ApplicationControl } from "./model/application.ts";
 import type { CallRule, DependencyControl } from "./model/dependency.ts";
 import type { TargetSession } from "./model/fault-target.ts";
 
 export const CANCELLED = "The scenario was cancelled.";
-export const CANCELLED_UNUSED = "The scenario was cancelled before its first request or fault.";
 
 /** The calls with which a step ends its faults, and learns that it should. They never reject. */
 const ENDINGS: ReadonlySet<keyof TargetSession> = new Set([
@@ -29,8 +28,7 @@ export function abortable(
 ): TargetSession {
   const check = (): void => {
     // Steps catch some errors and go on, but they all rethrow CLOSED.
-    if (signal.aborted)
-      throw new ClusterError("CLOSED", session.hasBegun ? CANCELLED : CANCELLED_UNUSED);
+    if (signal.aborted) throw cancelled(session.hasBegun ? "begun" : "unused");
   };
   return new Proxy(session, {
     get(_, name: keyof TargetSession) {
@@ -48,7 +46,11 @@ export function abortable(
 
 /** Whether an error is that of an `abortable` session, which may be in another process. */
 export function isCancellation(error: unknown): boolean {
-  return [CANCELLED, CANCELLED_UNUSED].includes(messageOf(error));
+  return errorBodyOf(error).cancellation !== undefined;
+}
+
+function cancelled(cancellation: "begun" | "unused"): ClusterError {
+  return Object.assign(new ClusterError("CLOSED", CANCELLED), { cancellation });
 }
 
 /** Returns a view of an application whose faults on calls end with `stack`, also those of a step that was cut short. */
@@ -60,7 +62,7 @@ export function withRulesIn(
   const { dependencies, schemaRegistry: registry } = application;
   const addTo = (control: Pick<DependencyControl, "add">) => (rule: CallRule) => {
     // A part of the step that ran side by side with a failed one may still go on.
-    if (stack.disposed) throw new ClusterError("CLOSED", CANCELLED);
+    if (stack.disposed) throw cancelled("begun");
     return stack.adopt(control.add(rule), (active) => active.end());
   };
   return {

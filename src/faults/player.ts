@@ -1,8 +1,8 @@
 import { assert, must } from "../base/assert.ts";
 import { ignore } from "../base/ignore.ts";
-import { ClusterError, messageOf } from "../client/errors.ts";
+import { ClusterError, errorBodyOf } from "../client/errors.ts";
 import { sleep } from "../client/wait.ts";
-import { CANCELLED_UNUSED, withRulesIn } from "./cancellation.ts";
+import { withRulesIn } from "./cancellation.ts";
 import type { ApplicationControl } from "./model/application.ts";
 import { playCombination } from "./play-combination.ts";
 import { playDependencyStep } from "./dependency-steps.ts";
@@ -195,7 +195,7 @@ export class PlanPlayer {
         (isSkipped === true ? skipReasons : steps).push(sentence);
       });
     } catch (error) {
-      if (messageOf(error) === CANCELLED_UNUSED) metTraffic = steps.length > 0;
+      if (errorBodyOf(error).cancellation === "unused") metTraffic = steps.length > 0;
       this.#abort();
       throw error;
     } finally {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { ClusterError } from "../../../src/client/errors.ts";
 import { abortable, isCancellation } from "../../../src/faults/cancellation.ts";
 import type { ActiveRule } from "../../../src/faults/model/dependency.ts";
 import type { Scenario } from "../../../src/faults/model/types.ts";
@@ -21,6 +22,10 @@ test("a wait in progress has no result", async () => {
   const wait = session.waitForTakeover("billing");
   aborted.abort();
   await expect(wait).rejects.toSatisfy(isCancellation);
+});
+
+test("the words of an error do not make it a cancellation", () => {
+  expect(isCancellation(new ClusterError("CLOSED", "The scenario was cancelled."))).toBe(false);
 });
 
 test("an aborted session injects nothing, and still cleans up", async () => {

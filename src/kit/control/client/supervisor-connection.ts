@@ -153,8 +153,8 @@ export class SupervisorConnection implements Connection {
     } catch (error) {
       if (error instanceof Error) throw error;
       // Anything else comes from the supervisor, which is our own program.
-      const { code, message } = error as ClusterErrorBody;
-      throw new ClusterError(code, message);
+      const { code, message, ...fields } = error as ClusterErrorBody;
+      throw Object.assign(new ClusterError(code, message), fields);
     }
   }
 
