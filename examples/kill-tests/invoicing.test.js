@@ -31,7 +31,7 @@ test("each order gets one invoice if the service dies", { timeout: 900_000 }, as
   await expect(report).toHaveNoDataLoss();
 });
 
-const scenarios = [...consumerScenarios, "application-crash-before-commit"];
+const scenarios = [...consumerScenarios, "application-crash-before-commit", "application-crash"];
 test.concurrent.for(scenarios)(
   "each order gets one invoice in %s",
   async (name, { cluster, table, expect, onTestFinished }) => {

@@ -42,8 +42,8 @@ export interface Position {
 export interface IdRecord extends Position, FoundIds {
   /** The start of each field, on one line. Only the record at which a page was asked to begin has it. */
   readonly text?: string | undefined;
-  /** The fields in full, with each header as `key=value`. Only that record has it, unless it is very large. */
-  readonly content?: string | undefined;
+  /** The key, the value and the values of the headers, if the reading has asked for them. */
+  readonly texts?: readonly string[] | undefined;
 }
 
 /** A part of a topic's committed records. */
@@ -59,7 +59,6 @@ export type Fill = (read: TopicRead<unknown>) => Promise<unknown>;
 /** Max size of the records as JSON. They are all in memory at once, and the supervisor sends them as one message. */
 const MAX_RESULT_MIB = 64;
 const ID_PAGE_MIB = 1;
-const MAX_CONTENT_LENGTH = 65_536;
 
 /** Returns a topic's committed records, as `Cluster.readTopic` documents. */
 export async function readRecords(
@@ -79,17 +78,19 @@ export async function readRecords(
 }
 
 /** Returns the ids in the committed records from a position on. */
-export async function readIdPage(fill: Fill, from: Position): Promise<IdPage> {
+export async function readIdPage(fill: Fill, from: Position, withTexts = false): Promise<IdPage> {
   const read = new TopicRead(from, ID_PAGE_MIB, ({ partition }, record): IdRecord => {
     const { offset, key, value, headers } = record;
     const fields = [key, value, ...headers.flatMap((each) => [Buffer.from(each.key), each.value])];
     const { ids, checksum } = findIds(fields);
-    if (partition !== from.partition || offset !== from.offset)
-      return { partition, offset, ids, checksum };
-    const pairs = headers.map((each) => `${each.key}=${String(each.value)}`);
-    const whole = [key, value, ...pairs].join("\n");
-    const content = whole.length > MAX_CONTENT_LENGTH ? undefined : whole;
-    return { partition, offset, ids, checksum, text: describe(record), content };
+    const found = { partition, offset, ids, checksum };
+    if (withTexts)
+      return {
+        ...found,
+        texts: [key, value, ...headers.map((at) => at.value)].map((at) => at?.toString() ?? ""),
+      };
+    const isFirst = partition === from.partition && offset === from.offset;
+    return isFirst ? { ...found, text: describe(record) } : found;
   });
   await fill(read);
   return { records: read.items, next: read.isFull ? read.next : null };

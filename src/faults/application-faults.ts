@@ -37,6 +37,7 @@ export async function crashApplication(
   if (application === null) {
     await failRequest();
     await session.beginApplicationFault("application-crash", null);
+    if (request !== undefined) context.caller?.onCrash(request);
     return true;
   }
   return crashApplicationAt(context, await portOf(request ?? null), failRequest);
@@ -82,6 +83,7 @@ async function killFrozen(
 ): Promise<void> {
   const { session, log } = context;
   const clientPorts = await instance.clientPorts();
+  await context.application?.noteKill?.(instance.name);
   await beforeKill?.();
   await session.beginApplicationFault("application-crash", instance.name);
   await context.beforePhase?.("recovery");

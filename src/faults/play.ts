@@ -12,7 +12,8 @@ import {
 } from "./application-faults.ts";
 import { describing } from "./steps/held-output.ts";
 import type { ExpiryFaultKind } from "./model/faults.ts";
-import { partitionOf } from "./steps/steps.ts";
+import { CLIENT_FAILOVER_MS, partitionOf } from "./steps/steps.ts";
+import type { NodeOutage } from "./model/application.ts";
 import type { StepContext } from "./step-context.ts";
 import { type HeldRequest, type SessionSteps, TRIGGER_APIS } from "./model/fault-target.ts";
 import { expectWriteError } from "./write-error.ts";
@@ -20,8 +21,6 @@ import type { Scenario, ScenarioAim, ScenarioRun, Strength } from "./model/types
 
 /** Beyond the common time limit of 30 seconds, and the retries of most libraries that count them. */
 export const DEFAULT_OUTAGE_MS = 35_000;
-/** How long the client of a test gets to reach a successor. A run has its recovery timeout, whose default is at least as long. */
-const CLIENT_FAILOVER_MS = 90_000;
 const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0, sessionMs: 0, connectMs: 0 };
 
 /** For each step that the session carries out, whether it injects a fault from which the application must recover. */
@@ -116,8 +115,8 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim & Strength)
     async waitForFailover(request) {
       await waitForFailover(context, request);
     },
-    waitForClientFailover: (request) =>
-      waitForClientFailover(context, request, aim.timeoutMs ?? CLIENT_FAILOVER_MS),
+    waitForClientFailover: (request, led) =>
+      waitForClientFailover(context, request, led, aim.timeoutMs ?? CLIENT_FAILOVER_MS),
   };
 }
 
@@ -195,6 +194,7 @@ async function waitForFailover(
 async function waitForClientFailover(
   context: StepContext,
   request: HeldRequest,
+  led: readonly string[],
   timeoutMs: number,
 ): Promise<void> {
   const { session, application, log } = context;
@@ -204,18 +204,31 @@ async function waitForClientFailover(
   if (!(await waitForFailover(context, request)))
     return skipFailover(context, request, `it has no successor for ${partitionOf(request)}`);
   const excuse = await findExcuse(context);
-  const waitInRun = application?.waitUntilServed;
-  // A run would report the stall of such a client, so only a test tries the wait.
-  if (waitInRun && excuse !== null) return skipFailover(context, request, excuse);
-  const isServed = await (waitInRun?.(request, downMs) ??
-    session.waitUntilServed(request, downMs, timeoutMs));
-  const outcome = describeFailover(request, isServed);
-  if (!isServed && (await session.isCancelled())) return;
-  // If the wait of a run has timed out, its liveness check has recorded a stall or a doubt.
-  if (isServed || waitInRun) {
-    log(`${outcome}.`);
+  if (application?.waitUntilServed !== undefined) {
+    // A run would report the stall of such a client, so only a test tries the wait.
+    if (excuse !== null) return skipFailover(context, request, excuse);
+    // If the wait times out, the run's liveness check records a stall or a doubt.
+    const isServed = await application.waitUntilServed(request, { downMs, led });
+    if (isServed || !(await session.isCancelled())) log(`${describeFailover(request, isServed)}.`);
     return;
   }
+  return waitInTest(context, request, { downMs, led, excuse }, timeoutMs);
+}
+
+async function waitInTest(
+  context: StepContext,
+  request: HeldRequest,
+  { downMs, led, excuse }: NodeOutage & { readonly excuse: string | null },
+  timeoutMs: number,
+): Promise<void> {
+  const { session, caller, log } = context;
+  const isServed = await session.waitUntilServed(request, downMs, timeoutMs);
+  const outcome = describeFailover(request, isServed);
+  if (isServed) {
+    log(`${outcome}.`);
+    return caller?.whileDown?.(led, timeoutMs);
+  }
+  if (await session.isCancelled()) return;
   if (excuse !== null) return skipFailover(context, request, excuse);
   throw new ClusterError(
     "TIMEOUT",

@@ -30,7 +30,7 @@ type VitestAssertion<Subject> = ReturnType<typeof import("vitest").expect<Subjec
 export interface HoldfastMatchers<Subject = never> {
   /**
    * For a traffic, it stops it, and asserts that no id is lost and, with `failOn: ["duplicated"]`, that none is duplicated.
-   * The audit of its topic and its sink since it began must pass too. The failure message has the count, where the ids
+   * The audit of each topic that was sent its ids must pass too, since it began. The failure message has the count, where the ids
    * were last seen, and the audit's cause and fix.
    *
    * Otherwise it asserts that the verdict of an audit is `passed`. For a cluster, it runs `cluster.audit(options)`. For a

@@ -19,7 +19,7 @@ const PLACES: Readonly<Record<LastSeen, (finding: Finding) => string>> = {
 };
 
 /** The warnings that say why the audit cannot follow some ids. */
-const BLIND_SPOTS = new Set(["topic-deleted", "records-removed"]);
+const BLIND_SPOTS = new Set(["topic-deleted", "records-removed", "expired-on-arrival"]);
 
 /** `duplicated` are the duplicates that fail the test. */
 export function describeFailure(evidence: TrafficEvidence, duplicated: readonly string[]): string {

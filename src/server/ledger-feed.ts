@@ -1,9 +1,10 @@
-import type {
-  ChangedPartition,
-  ChangedTopic,
-  MetadataChange,
-  MetadataFeed,
-  TopicDurability,
+import {
+  type ChangedPartition,
+  type ChangedTopic,
+  type MetadataChange,
+  type MetadataFeed,
+  type TopicDurability,
+  retentionOf,
 } from "../intercept/ledger/metadata-changes.ts";
 import { RECOVERING } from "./controller/core/leader-election.ts";
 import {
@@ -85,6 +86,11 @@ function durabilityOf(configs: TopicConfigs, overrides: ConfigImage): TopicDurab
     isUncleanElectionEnabled: config["unclean.leader.election.enable"],
     ...toFlushConfig(config, configs.flushScheduler),
     isCompacted: config["cleanup.policy"].includes("compact"),
+    ...retentionOf(
+      config["retention.ms"],
+      String(config["cleanup.policy"]),
+      config["message.timestamp.type"],
+    ),
     overridden: configs
       .entries(overrides)
       .filter(isOverridden)

@@ -56,7 +56,7 @@ export interface RecordedProcess extends ProcessId, MeasuredSizes {
 export class ClusterState {
   readonly nodeIds: number[] = [];
   readonly topicLosses: TopicLoss[] = [];
-  readonly traffics: RecordedTraffic[] = [];
+  traffics: RecordedTraffic[] = [];
   /** The configs that all `user-configs` events have in common. */
   userConfigs: readonly string[] | undefined;
   hasEnded = false;
@@ -92,7 +92,8 @@ export class ClusterState {
     else if (event.kind === "cluster-start") this.#start = event;
     else if (event.kind === "node-add") this.nodeIds.push(event.nodeId);
     else if (event.kind === "topics-lost") this.topicLosses.push(event);
-    else if (event.kind === "traffic-end") this.traffics.push(event);
+    else if (event.kind === "traffic-end")
+      this.traffics = [...this.traffics.filter(({ startMs }) => startMs !== event.startMs), event];
     else if (event.kind === "user-configs")
       this.userConfigs = event.configs.filter((each) => this.userConfigs?.includes(each) ?? true);
     else this.hasEnded = true;

@@ -130,8 +130,19 @@ export interface RecordedTraffic {
   readonly topic: string;
   /** The topic in which it has counted, or null if its sink is a function. */
   readonly sinkTopic: string | null;
-  /** The number of ids that the topic's groups had committed past while the sink lacked them, unless the test has killed the service. */
-  readonly earlyCommitCount: number;
+  /** When it began. A traffic that counts again replaces its earlier record. */
+  readonly startMs?: number;
+  /** Its topic, its sink, and each other topic that was sent one of its ids. */
+  readonly topics?: readonly string[];
+  readonly lacks?: readonly RecordedLack[];
+}
+
+/** The ids that a traffic's groups had committed past, and that its sink has lacked in a reading that began at `timeMs`. */
+export interface RecordedLack {
+  readonly timeMs: number;
+  readonly ids: readonly string[];
+  /** Set if a consumer's connection had just closed, and the ids have arrived since: its partitions, such as "orders-0". */
+  readonly killedOn?: readonly string[] | undefined;
 }
 
 /** The committed records of a partition, as its leader served them. */

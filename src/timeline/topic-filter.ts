@@ -22,7 +22,11 @@ export function filterTopics(
     finalLogs: source.finalLogs.filter(isNamed),
     traffics: source.traffics
       .filter(({ timeMs }) => timeMs >= sinceMs)
-      .map((each) => (names.includes(each.topic) ? each : { ...each, earlyCommitCount: 0 })),
+      // Without a topic between a traffic's own and its sink, a write to that topic would look like no output.
+      .map((each) => {
+        const isWhole = each.topics?.every((at) => at === each.sinkTopic || names.includes(at));
+        return isWhole === true ? each : { ...each, lacks: [] };
+      }),
     get incomplete() {
       return source.incomplete;
     },

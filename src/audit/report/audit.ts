@@ -23,8 +23,9 @@ export async function auditCluster(
   request: AuditRequest = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
-  const { topics, trafficStartMs } = request;
-  const source = topics === undefined ? whole : filterTopics(whole, topics, trafficStartMs);
+  const { topics, otherTopics = [], trafficStartMs } = request;
+  const source =
+    topics === undefined ? whole : filterTopics(whole, [...topics, ...otherTopics], trafficStartMs);
   const { evidence, arrivals, likelyLosses, ...results } = await runChecks(source, request, limits);
   const originMs = results.timeline.startMs;
   const focuses = new Map<Finding | Doubt, Focus>();

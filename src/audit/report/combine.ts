@@ -6,6 +6,7 @@ import { distinctUses } from "../checks/evidence/clients.ts";
 import { compareFindings } from "../checks/findings/findings.ts";
 import { RISK_CODES } from "../checks/results/risk.ts";
 import { ASSUMPTION_CODES, type AuditTotals } from "../checks/results/types.ts";
+import { openRisksOf } from "../checks/verdict/risks.ts";
 import { type Results, verdictOf } from "../checks/verdict/verdict.ts";
 import { describeAssumption, KAFKA_PROFILE } from "./findings/assumptions.ts";
 import type { RunReport, Shard } from "./model/reporter.ts";
@@ -18,7 +19,11 @@ export const JOBS_WARNING =
   "Copies of the application ran side by side (--jobs), so any state that they share can cause or hide a loss. Give each its own files and database with {job}.";
 
 /** The warnings that something has not happened. They hold for the whole only if every trial has them. */
-const OF_ALL_TRIALS = new Set<Warning["code"]>(["idle-during-faults", "unmatched-known"]);
+const OF_ALL_TRIALS = new Set<Warning["code"]>([
+  "idle-during-faults",
+  "unmatched-known",
+  "unmatched-allow",
+]);
 
 /** Returns the sum of at least one report. It has every finding and every doubt, so its verdict is the worst of theirs. */
 export function combine(reports: readonly AuditReport[]): AuditReport {
@@ -38,6 +43,7 @@ export function combine(reports: readonly AuditReport[]): AuditReport {
       ({ remedy }) => remedy,
     ),
     allowed: namesIn(reports, "allowed"),
+    tested: namesIn(reports, "tested"),
     coverage: combineCoverage(reports),
     dependencies: combineDependencies(reports.flatMap(({ dependencies }) => dependencies ?? [])),
     findings: reports.flatMap(({ findings }) => findings).sort(compareFindings),
@@ -70,21 +76,11 @@ export function withoutRisks<T extends AuditReport>(report: T): T {
   return withVerdict({ ...report, doubts });
 }
 
-/**
- * Makes the risks of a whole report its last doubts, unless it has an error, which comes first. A kill tests an early
- * commit, and a shard leaves that risk to the merge, because another shard may have the kill.
- */
+/** Makes the open risks of a whole report its last doubts. */
 export function withRisks<T extends AuditReport & Partial<Pick<RunReport, "run">>>(report: T): T {
-  const { risks = [], doubts, verdict, timeline, coverage, run } = withoutRisks(report);
-  // Outside a run, a kill may be that of another test, and each traffic has counted its own.
-  const isKilled =
-    coverage !== undefined && timeline.faults.some(({ kind }) => kind === "application-crash");
-  const mayBeKilled = isKilled || (run?.shard?.count ?? 1) > 1;
-  const untested = risks.filter(({ code }) => code !== "committed-without-output" || !mayBeKilled);
-  return withVerdict({
-    ...report,
-    doubts: verdict === "failed" ? doubts : [...doubts, ...untested],
-  });
+  const whole = withoutRisks(report);
+  const open = openRisksOf(whole, { isShard: (report.run?.shard?.count ?? 1) > 1 });
+  return withVerdict({ ...whole, doubts: [...whole.doubts, ...open] });
 }
 
 /** Returns a doubt unless these shards, which all have the same count, make up the whole. */
@@ -147,11 +143,9 @@ function combineWarnings(reports: readonly AuditReport[]): Warning[] {
     const names = { topics: namesIn(same, "topics"), clientIds: namesIn(same, "clientIds") };
     if (OF_ALL_TRIALS.has(warning.code) && same.length < reports.length) return [];
     const count = same.reduce((sum, each) => sum + (each.count ?? 0), 0);
-    if (warning.code === "committed-without-output")
-      return describeWarning({ code: warning.code, count });
     if (warning.code !== "redelivery") return warning.topics ? { ...warning, ...names } : warning;
     const fix = same.find((each) => each.fix !== undefined)?.fix ?? null;
-    return describeWarning({ code: "redelivery", count, fix, ...names });
+    return describeWarning({ code: "redelivery", count, fix, subjects: names.topics, ...names });
   });
 }
 
@@ -165,7 +159,14 @@ function combineAssumptions(all: readonly Assumption[]): Assumption[] {
 
 function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
   const sumOf = (
-    name: "sent" | "acknowledged" | "stored" | "delivered" | "accepted" | "arrived",
+    name:
+      | "sent"
+      | "acknowledged"
+      | "stored"
+      | "delivered"
+      | "accepted"
+      | "arrived"
+      | "committedUnchecked",
   ): number => (a[name] ?? 0) + (b[name] ?? 0);
   const alternatives = Map.groupBy(
     [a, b].flatMap((each) => each.alternatives ?? []),
@@ -181,6 +182,7 @@ function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
     ...((a.accepted ?? b.accepted) !== undefined && {
       accepted: sumOf("accepted"),
       arrived: sumOf("arrived"),
+      committedUnchecked: sumOf("committedUnchecked") || undefined,
       alternatives: Array.from(alternatives, ([sink, same]) => ({
         sink,
         count: same.reduce((sum, { count }) => sum + count, 0),

@@ -58,6 +58,8 @@ const FORMATTERS: Formatters = {
   beginTraffic: (beginning) => JSON.stringify(beginning),
   recordTraffic: (_output, { topic }) => `Recorded the traffic to topic ${topic}`,
   auditTraffic: (report) => JSON.stringify(report),
+  keepDown: (outage) => JSON.stringify(outage),
+  waitForDisconnect: (state) => JSON.stringify(state),
   diagnoseWrites: ({ sentences, oldLeaders }) =>
     [
       ...sentences.map(printable),

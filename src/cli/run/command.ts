@@ -105,7 +105,8 @@ export function addRunFlags(command: Command, { report, ...own }: OptionTable): 
 
 /** Builds `holdfast replay`. */
 export function replayCommand(): Command {
-  const { report, target, config, security, headers, dependencies, schemaRegistry } = RUN_OPTIONS;
+  const { report, target, config, security, headers, dependencies, schemaRegistry, allow } =
+    RUN_OPTIONS;
   const command = new Command("replay")
     .summary("Run a saved run's command again, under the same faults")
     .description(
@@ -127,6 +128,7 @@ export function replayCommand(): Command {
     security,
     headers,
     dependencies,
+    allow: { ...allow, help: "Accept these risks besides those that the saved run has allowed" },
     schemaRegistry: {
       ...schemaRegistry,
       defaultHelp: "that of the saved run, unless it had a login",

@@ -99,7 +99,12 @@ export async function replayInTerminal(
     ...flags
   }: OutputFlags & { readonly skipsUnsupported: boolean; readonly inFile: RunOptions },
 ): Promise<void> {
-  const { options: original, omitted, errorKinds, obstacles } = readSavedRun(directory);
+  const {
+    options: original,
+    omitted,
+    errorKinds,
+    obstacles,
+  } = readSavedRun(directory, given.allow);
   const { options: saved, warnings } = retargeted(withTimeLimits(original, given), given);
   const options = {
     ...saved,

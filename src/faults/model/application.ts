@@ -24,10 +24,10 @@ export interface ApplicationControl {
   readonly dependencies?: DependencyControl | undefined;
   readonly schemaRegistry?: SchemaRegistryControl | undefined;
   /**
-   * While the node that held a request is down, waits until another has served one like it since the wall time
-   * `downMs`. Resolves with false after the recovery timeout, or when the run is ending.
+   * While the node that held a request is down, waits until another has served one like it since the wall time `downMs`, and new
+   * input of the partitions `led` has arrived. Resolves with false after the recovery timeout, or when the run is ending.
    */
-  waitUntilServed?: ((request: HeldRequest, downMs: number) => Promise<boolean>) | undefined;
+  waitUntilServed?: ((request: HeldRequest, outage: NodeOutage) => Promise<boolean>) | undefined;
   /** `ScenarioRun.unblockApplication` documents it. Resolves with what became of each block. */
   unblock?: (() => Promise<readonly ("skipped" | "given-up")[]>) | undefined;
   /** `StepRun.waitWhileIdle` documents it. */
@@ -38,6 +38,8 @@ export interface ApplicationControl {
   groups?: (() => readonly ActiveGroup[]) | undefined;
   /** Records that a step has removed a running instance from its groups, which the instance may not know yet. */
   noteEviction?: ((instance: string, groups: readonly string[]) => void) | undefined;
+  /** Records that a frozen instance is about to be killed. Resolves when the run knows which of its outputs are absent. */
+  noteKill?: ((instance: string) => Promise<void>) | undefined;
   /** Its calls so far, by the name of the dependency. */
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
   /** Its writes so far, by the name of the instance. */
@@ -49,6 +51,12 @@ export interface ApplicationControl {
   timeouts?: (() => ApplicationTimeouts) | undefined;
   /** Adds a sentence to the warnings of the report. */
   warn?: ((sentence: string) => void) | undefined;
+}
+
+/** When a node went down, and the partitions that it has led, such as "orders-0". */
+export interface NodeOutage {
+  readonly downMs: number;
+  readonly led: readonly string[];
 }
 
 /** The time limits of the application so far, in milliseconds. */
@@ -148,6 +156,8 @@ export interface OutputView {
   readonly commitIntervalMs: number;
   /** Whether a group may read the input, and its commits have not shown their interval yet. */
   readonly isLearningInterval: boolean;
+  /** Whether a kill must wait for a read of the sinks, which shows whether it tests an early commit. */
+  readonly needsRead: boolean;
   carriesCommits(clientPort: number): boolean;
 }
 

@@ -56,6 +56,8 @@ export interface HeldRequest extends HeldCall {
   readonly clientId: string | null;
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
+  /** The partitions that it names, such as "orders-0". */
+  readonly partitions: readonly string[];
   /** Whether it is a Produce request with acks=all, which cannot succeed while replication is stalled. */
   readonly isAcksAll: boolean;
   /**

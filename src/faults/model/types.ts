@@ -200,8 +200,9 @@ export interface ScenarioRun extends SessionSteps {
   /**
    * Like `waitForFailover`, but lets all requests proceed, and also waits until the successor has served one like this.
    * If the wait runs out, a run reports a stall or a doubt, and in a test this rejects with TIMEOUT.
+   * With a sink, new input of the partitions `led`, which the node has led, must arrive too.
    */
-  waitForClientFailover(request: HeldRequest): Promise<void>;
+  waitForClientFailover(request: HeldRequest, led: readonly string[]): Promise<void>;
 }
 
 /** The properties of a `ScenarioStep` that a run derives from the application's speed, unless the step states them. */

@@ -6,8 +6,9 @@ import {
   describeCommit,
   DISCARD,
   forServices,
+  FROZEN_READ_MS,
   isKillable,
-  isPipeline,
+  hasTopicFeedAndSink,
   SLOW_COMMIT_WAIT_MS,
 } from "../steps/steps.ts";
 import type { HeldRequest } from "../model/fault-target.ts";
@@ -15,8 +16,8 @@ import type { Scenario, ScenarioRun, Situation } from "../model/types.ts";
 
 /** How long commits are compared with the sinks, and how long to wait for another early one. */
 const WATCH_MS = 30_000;
-/** The number of commits at which their sender is frozen, and the max time until the offsets and the sinks are read again. */
-const FROZEN_COMMITS = { count: 3, waitMs: 4_000 };
+/** The number of commits at which their sender is frozen. */
+const FROZEN_COMMIT_COUNT = 3;
 
 export const APPLICATION_CRASH_BEFORE_COMMIT: Scenario = {
   description: "One instance is killed during a commit that never takes effect, and restarted.",
@@ -48,7 +49,7 @@ export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
   isDefault: hasUnheldOutput,
   isQuickAfterEarlyCommit: true,
   isExplored: hasUnheldOutput,
-  appliesTo: isPipeline,
+  appliesTo: hasTopicFeedAndSink,
   async play(run) {
     await run.allowTraffic();
     // This goes first, because an instance that is not frozen may deliver the output just before its kill.
@@ -64,7 +65,7 @@ export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
 };
 
 function hasUnheldOutput(situation: Situation): boolean {
-  return isPipeline(situation) && situation.sink === "other";
+  return hasTopicFeedAndSink(situation) && situation.sink === "other";
 }
 
 /**
@@ -72,14 +73,14 @@ function hasUnheldOutput(situation: Situation): boolean {
  * killed an instance. Without the freeze, a short job would deliver its output before the sinks are read again.
  */
 async function crashAtFrozenEarlyCommit(run: ScenarioRun): Promise<boolean> {
-  for (let count = 0; run.output !== null && count < FROZEN_COMMITS.count; count += 1) {
+  for (let count = 0; run.output !== null && count < FROZEN_COMMIT_COUNT; count += 1) {
     const commit = await run.next(["OffsetCommit"], COMMIT_WAIT_MS);
     if (commit === null) break;
     const hasKilled = await run.crashApplicationIf(commit.clientPort, async () => {
       await run.allowTrafficUntilServed(commit);
       const servedMs = run.wallMs();
       const isCleared = (): boolean => (run.output?.clearedMs ?? 0) > servedMs;
-      const early = await waitForEarlyCommit(run, FROZEN_COMMITS.waitMs, isCleared);
+      const early = await waitForEarlyCommit(run, FROZEN_READ_MS, isCleared);
       return early !== null && (early.clientPort ?? commit.clientPort) === commit.clientPort;
     });
     // The other instances have gone on, so the early commit may be one of theirs.

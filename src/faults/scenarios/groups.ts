@@ -15,7 +15,7 @@ import {
   HEARTBEAT_MS,
   HEARTBEATS,
   isKillable,
-  isPipeline,
+  hasTopicFeedAndSink,
   partitionOf,
   rebalance,
   WRITE_WAIT_MS,
@@ -57,7 +57,7 @@ export const REBALANCE_STORM: Scenario = {
   apis: HEARTBEATS,
   needs: ["admin"],
   // A pipeline gets revocation instead, and a service that may be killed gets group-events.
-  isDefault: (situation) => !isPipeline(situation) && !isKillable(situation),
+  isDefault: (situation) => !hasTopicFeedAndSink(situation) && !isKillable(situation),
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
     for (let count = 0; count < REBALANCE_COUNT && !(await run.isCancelled()); count += 1) {
@@ -73,9 +73,9 @@ export const REVOCATION: Scenario = {
   stage: "restarting",
   apis: HEARTBEATS,
   needs: ["admin", "application"],
-  isDefault: isPipeline,
-  isExplored: isPipeline,
-  appliesTo: isPipeline,
+  isDefault: hasTopicFeedAndSink,
+  isExplored: hasTopicFeedAndSink,
+  appliesTo: hasTopicFeedAndSink,
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
     let hasHeld = false;

@@ -123,8 +123,9 @@ async function keepDown(
   const { api, topic, partition, leader, replicas } = request;
   const to = replicas.find((id) => id !== leader);
   if (leader !== run.soleBootstrapNode || to === undefined) {
+    const led = (await run.partitions()).filter((each) => each.leader === leader).map(partitionOf);
     await crash(run, request);
-    return run.waitForClientFailover(request);
+    return run.waitForClientFailover(request, led);
   }
   await run.inject({ kind: "move-leader", topic, partition, to });
   run.log(

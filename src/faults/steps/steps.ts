@@ -22,12 +22,19 @@ export const WRITE_WAIT_MS = 1_000;
 export const WITHHOLD = { action: "delay-response", delayMs: 5_000 } as const;
 /** Keeps a request from taking effect, without a sign that would make its client send it again. */
 export const DISCARD = { action: "blackhole" } as const;
+/** The max time until the offsets and the sinks are read again while an instance is frozen. It ends within a session timeout. */
+export const FROZEN_READ_MS = 4_000;
+/** The default time that a test's client gets to turn to the successor of a node that stays down. */
+export const CLIENT_FAILOVER_MS = 90_000;
 /** The interval of most clients' heartbeats. No client's default is more than twice as long. */
 export const HEARTBEAT_MS = 3_000;
 export const HEARTBEATS: readonly TriggerApi[] = ["Heartbeat", "ConsumerGroupHeartbeat"];
 
 /** Returns a request's partition as `TOPIC-PARTITION`. */
-export function partitionOf({ topic, partition }: HeldRequest): string {
+export function partitionOf({
+  topic,
+  partition,
+}: Pick<HeldRequest, "topic" | "partition">): string {
   return `${topic}-${partition}`;
 }
 
@@ -151,7 +158,7 @@ export function isFed({ hasFeed, sink }: Situation): boolean {
 }
 
 /** Whether the run can compare the application's commits with its output. */
-export function isPipeline({ hasTopicFeed, sink }: Situation): boolean {
+export function hasTopicFeedAndSink({ hasTopicFeed, sink }: Situation): boolean {
   return hasTopicFeed && sink !== null;
 }
 

@@ -30,6 +30,8 @@ export interface TopicDurability extends FlushConfig {
   readonly isUncleanElectionEnabled: boolean;
   /** Whether `cleanup.policy` includes `compact`. */
   readonly isCompacted: boolean;
+  /** The age at which a record is deleted, by its producer's timestamp. Absent if that timestamp deletes none. */
+  readonly retentionMs?: number;
   /** Those of `min.insync.replicas` and `flush.messages` that a client has set. The proxy does not record it. */
   readonly overridden?: readonly string[];
 }
@@ -51,3 +53,13 @@ export interface ChangedPartition {
 
 /** Returns the changes since its last call, stamped with `timeMs`, or null if there are none. */
 export type MetadataFeed = (timeMs: number) => MetadataChange | null;
+
+/** Returns `TopicDurability.retentionMs` for the values of `retention.ms`, `cleanup.policy` and `message.timestamp.type`. */
+export function retentionOf(
+  retentionMs: number,
+  policy: string,
+  timestampType: string,
+): Pick<TopicDurability, "retentionMs"> {
+  const deletes = retentionMs >= 0 && policy.includes("delete") && timestampType === "CreateTime";
+  return deletes ? { retentionMs } : {};
+}

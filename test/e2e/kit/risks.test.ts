@@ -1,9 +1,10 @@
+import { connect, type Socket } from "node:net";
 import kafkajs from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { toHaveNoDataLoss } from "../../../src/runners/matchers.ts";
 import { holdfast, unwrapped } from "../../support/cli.ts";
-import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { until } from "../../support/until.ts";
 import { FAST_FAILOVER, withAdmin } from "./kafkajs.ts";
 
 expect.extend({ toHaveNoDataLoss });
@@ -16,7 +17,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 /** Returns a function that writes a value to a topic. */
-async function writerOf(topic: string, acks = -1, clientId = "shop") {
+async function writerOf(topic: string, acks = -1, clientId = "shop", timestamp?: () => string) {
   const retry = { retries: 100, maxRetryTime: 500 };
   const kafka = new kafkajs.Kafka({
     brokers: cluster.brokers,
@@ -27,14 +28,24 @@ async function writerOf(topic: string, acks = -1, clientId = "shop") {
   const producer = kafka.producer({ allowAutoTopicCreation: false });
   onTestFinished(() => producer.disconnect());
   await producer.connect();
-  return (value: string) => producer.send({ topic, acks, messages: [{ value }] });
+  return (value: string) =>
+    producer.send({ topic, acks, messages: [{ value, timestamp: timestamp?.() }] });
 }
 
-async function consume(topic: string, handle: (value: string) => unknown): Promise<void> {
-  const consumer = kafkaClient(...cluster.brokers).consumer({
-    groupId: topic,
-    maxWaitTimeInMs: 50,
+/** `dial` opens each of the consumer's connections. */
+async function consume(
+  topic: string,
+  handle: (value: string) => unknown,
+  dial = (port: number, host: string) => connect(port, host),
+): Promise<void> {
+  const kafka = new kafkajs.Kafka({
+    brokers: cluster.brokers,
+    clientId: `${topic}-reader`,
+    retry: { retries: 1_000, maxRetryTime: 200 },
+    logLevel: kafkajs.logLevel.NOTHING,
+    socketFactory: ({ host, port, onConnect }) => dial(port, host).once("connect", onConnect),
   });
+  const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 50 });
   onTestFinished(() => consumer.disconnect());
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({
@@ -185,26 +196,124 @@ describe("a topic", () => {
 });
 
 test.for([
-  // The kill of the first test must not count for the second.
-  ["is killed", true],
-  ["is not killed", false],
-] as const)("a consumer that commits before it stores, and %s", async ([, isKilled]) => {
-  const topic = `buffered-${isKilled}`;
+  // The kill of the first test must not count for the others.
+  ["is killed", "closes"],
+  ["outlives the function crash", "stays"],
+  ["is not killed", "none"],
+] as const)("a consumer that commits before it stores, and %s", async ([, crash]) => {
+  const topic = `buffered-${crash}`;
   await cluster.createTopic(topic);
   const buffer: string[] = [];
-  await consume(topic, (value) => buffer.push(value));
-  // The buffer is flushed at the twentieth reading. The pauses between the readings make that at least two seconds.
-  let readCount = 0;
+  const sockets: Socket[] = [];
+  const dial = (port: number, host: string) => sockets[sockets.push(connect(port, host)) - 1]!;
+  await consume(topic, (value) => buffer.push(value), dial);
+  // The buffer is flushed at the twentieth reading after the kill. The pauses between the readings make that at least two seconds.
+  let readCount = -Infinity;
   const sink = () => (++readCount < 20 ? [] : buffer);
   const traffic = cluster.keepSending(topic, await writerOf(topic), { sink });
   await expect.poll(() => buffer.length, { timeout: 30_000 }).toBeGreaterThan(20);
-  if (isKilled) await cluster.scenario("application-crash", { topic, crash: () => {} });
+  const close = () => sockets.forEach((each) => each.destroy(new Error("It was killed.")));
+  if (crash !== "none")
+    await cluster.scenario("application-crash", {
+      topic,
+      crash: crash === "closes" ? close : () => {},
+    });
+  readCount = 0;
 
   const outcome = await expect(traffic)
     .toHaveNoDataLoss()
     ?.catch((error: unknown) => unwrapped(String(error)));
   expect(outcome).toEqual(
-    isKilled ? undefined : expect.stringContaining("while the sink still lacked their output"),
+    crash === "closes"
+      ? undefined
+      : expect.stringMatching(/sink still lacked their output.* search index/),
   );
-  expect(await doubtsAbout(topic)).toEqual(isKilled ? [] : ["committed-without-output"]);
+  expect(await doubtsAbout(topic)).toEqual(crash === "closes" ? [] : ["committed-without-output"]);
+});
+
+test.for([1, -1])(
+  "a topic between a traffic's own and its sink counts, with acks=%i",
+  async (acks) => {
+    const [topic, middle] = [`unpriced${acks}`, `priced${acks}`];
+    for (const name of [topic, middle]) await cluster.createTopic(name);
+    const rows: string[] = [];
+    await consume(topic, await writerOf(middle, acks));
+    await consume(middle, (value) => rows.push(value));
+    const traffic = cluster.keepSending(topic, await writerOf(topic), { sink: () => rows });
+    await traffic.waitForAcks(5);
+
+    const matching = Promise.resolve(expect(traffic).toHaveNoDataLoss());
+    expect(await matching.catch(String)).toEqual(
+      acks === 1 ? expect.stringContaining(`writes to ${middle} with acks=1`) : undefined,
+    );
+  },
+);
+
+test.for(["CreateTime", "LogAppendTime"])(
+  "timestamps in seconds on a topic with %s",
+  async (type) => {
+    const config = { "message.timestamp.type": type };
+    await cluster.createTopic(type, { config });
+    const write = await writerOf(type, -1, "shop", () => String(Math.floor(Date.now() / 1000)));
+    const traffic = cluster.keepSending(type, write);
+    await traffic.waitForAcks(5);
+
+    // Retention may or may not have run by then.
+    const matching = Promise.resolve(expect(traffic).toHaveNoDataLoss());
+    expect(await matching.catch((error: unknown) => unwrapped(String(error)))).toEqual(
+      type === "CreateTime" ? expect.stringContaining("had a timestamp older") : undefined,
+    );
+  },
+);
+
+test.for([
+  ["drops its second row", "dropped", /\d+ lost of/],
+  ["reports that in its row", "reported", /"failed".* may report a failure/],
+  ["retries it", "retried", undefined],
+] as const)("a consumer whose write fails, and that %s", async ([, topic, problem]) => {
+  const reminders = `${topic}-reminders`;
+  for (const name of [topic, reminders]) await cluster.createTopic(name);
+  const remind = await writerOf(reminders);
+  const rows: object[] = [];
+  await consume(topic, async (order) => {
+    rows.push({ order, due: "2030-01-01", status: "planned" });
+    const retry = () => topic === "retried" && remind(order);
+    const isSent = (await remind(order).catch(retry)) !== false;
+    if (isSent || topic === "reported")
+      rows.push({ order, due: "2030-02-01", status: isSent ? "planned" : "failed" });
+  });
+  const traffic = cluster.keepSending(topic, await writerOf(topic), { sink: () => rows });
+  await expect.poll(() => rows.length, { timeout: 30_000 }).toBeGreaterThan(10);
+  const rule = { api: "Produce", topic: reminders, action: "error", times: 1 } as const;
+  await (await cluster.injectRequestFault({ ...rule, error: "INVALID_RECORD" })).waitForHit();
+  await traffic.waitForAcks(20);
+
+  const timeoutMs = topic === "dropped" ? 10_000 : undefined;
+  const matching = Promise.resolve(expect(traffic).toHaveNoDataLoss({ timeoutMs }));
+  expect(await matching.catch(String)).toEqual(problem && expect.stringMatching(problem));
+});
+
+test.for([
+  ["is stuck on it", true],
+  ["fails over", false],
+] as const)("a dead leader stays down for a consumer that %s", async ([, isStuck]) => {
+  const topic = `failover-${isStuck}`;
+  await cluster.createTopic(topic);
+  const leader = await cluster.leaderOf(topic);
+  const rows: string[] = [];
+  // This stands for a client library that goes on asking only the old leader.
+  await consume(topic, async (value) => {
+    if (isStuck) await until(() => leader.state === "running", "the old leader is back");
+    rows.push(value);
+  });
+  await using traffic = cluster.keepSending(topic, await writerOf(topic), { sink: () => rows });
+  await expect.poll(() => rows.length, { timeout: 30_000 }).toBeGreaterThan(0);
+
+  const timeoutMs = isStuck ? 10_000 : undefined;
+  const playing = cluster.scenario("leader-stays-down", { topic, timeoutMs });
+  expect(await playing.then(() => undefined, String)).toEqual(
+    isStuck ? expect.stringContaining(`No new id of ${topic}-0 reached the sink`) : undefined,
+  );
+  expect(leader.state).toBe("running");
+  await expect(traffic).toHaveNoDataLoss();
 });

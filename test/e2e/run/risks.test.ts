@@ -30,7 +30,7 @@ test("a metrics server is reported at once, and the run passes if holdfast.yaml 
   first.child.kill("SIGINT");
   expect(unwrapped((await first.exited).stderr)).toMatch(
     new RegExp(
-      `This run cannot pass: The application calls the server at 127.0.0.1:${port}.* Pass --dependency METRICS_URL\\.`,
+      `This run cannot pass: The application calls the server at 127.0.0.1:${port}.* pass --dependency METRICS_URL\\.`,
     ),
   );
   const directory = join(folder, "holdfast-report");
@@ -40,11 +40,40 @@ test("a metrics server is reported at once, and the run passes if holdfast.yaml 
   const skip = [...BUILT_IN_SCENARIOS.keys()].filter((name) => name !== "application-restart");
   writeFileSync(
     join(folder, "holdfast.yaml"),
-    `allow:\n  - server-without-fault:localhost:${port}\nskip: ${JSON.stringify(skip)}\n`,
+    `allow:\n  - server-without-fault:localhost\n  - min-isr-1:orders\nskip: ${JSON.stringify(skip)}\n`,
   );
   const { code, stdout, stderr } = await holdfast(command, options);
   expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toContain(`Allowed, and not tested: server-without-fault:127.0.0.1:${port}.`);
+  expect(stdout).toContain(`Allowed, and not tested: server-without-fault:METRICS_URL.`);
+  expect(stdout).toContain('The entry "min-isr-1:orders" of "allow" matched no risk.');
   expect(stderr).not.toContain("cannot pass");
   expect(await auditSaved(folder)).toEqual({ code: 0, ...verdictIn(reportIn(directory)) });
 });
+
+test.runIf(process.platform === "linux")(
+  "a server on a Unix socket is a risk, which a replay can allow",
+  async ({ folder, onTestFinished }) => {
+    const path = join(folder, "store.sock");
+    const server = createServer((socket) => socket.on("error", ignore)).listen(path);
+    await once(server, "listening");
+    onTestFinished(() => void server.close());
+    // The application also calls a socket of its own.
+    writeFileSync(
+      join(folder, "sockets.mjs"),
+      `import net from "node:net";
+      net.connect(${JSON.stringify(path)}).unref();
+      const own = "own-" + process.pid + ".sock";
+      net.createServer().listen(own, () => net.connect(own).unref()).unref();`,
+    );
+    const skip = [...BUILT_IN_SCENARIOS.keys()].filter((name) => name !== "application-restart");
+    writeFileSync(join(folder, "holdfast.yaml"), `skip: ${JSON.stringify(skip)}\n`);
+    const command = NOTIFIER.replace(" ", " --import ./sockets.mjs ");
+
+    const run = `run --feed topic:orders --expect webhook:PAYMENT_URL --faults quick -- ${command}`;
+    expect((await holdfast(run, { folder })).code).toBe(4);
+    const entry = `server-without-fault:${path}`;
+    expect(reportIn(join(folder, "holdfast-report")).doubts).toMatchObject([{ entries: [entry] }]);
+    const { code, stdout } = await holdfast(`replay holdfast-report --allow ${entry}`, { folder });
+    expect(code, stdout).toBe(0);
+  },
+);

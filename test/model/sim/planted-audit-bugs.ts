@@ -89,7 +89,7 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "miss: a wait that has run out is forgotten",
     file: "audit/checks/liveness/liveness.ts",
-    from: "this.#addExpiredWait(wait, status, silence);",
+    from: "this.#addExpiredWait(status, silence);",
     to: "",
   },
   {

@@ -19,7 +19,7 @@ export interface DependencyScope {
   readonly spared: readonly string[];
   /** The dependencies that were never called. */
   readonly unused: readonly string[];
-  /** The `HOST:PORT` of the other servers to which the application was seen to connect. */
+  /** The `HOST:PORT` or the Unix socket of the other servers to which the application was seen to connect. */
   readonly undescribed: readonly string[];
   /** The dependencies that keep the run from passing. Absent if there are none. */
   readonly missed?: readonly MissedDependency[] | undefined;
@@ -50,7 +50,8 @@ export class DependencyUse implements EventReader {
   readonly #called = new Set<string>();
   readonly #broken = new Set<string>();
   readonly #undescribed: OtherServerEvent[] = [];
-  #coversServers = false;
+  /** Whether the steps come from a set that is meant to break every server. */
+  coversServers = false;
   /** Whether the current step tests a hanging call. Other steps hold a call only to time a kill, which is no dependency fault. */
   #isHangPlaying = false;
   /**
@@ -66,7 +67,7 @@ export class DependencyUse implements EventReader {
       for (const { name, noRelay } of this.#described) if (noRelay) this.#called.add(name);
     } else if (event.kind === "other-server") this.#undescribed.push(event);
     else if (event.kind === "faults-chosen") {
-      this.#coversServers = event.coversServers === true;
+      this.coversServers = event.coversServers === true;
       this.#mustBreakAll = event.fromSets.some(
         (name) => COMBINATIONS.get(name)?.fault.outcomes?.tcp,
       );
@@ -103,10 +104,12 @@ export class DependencyUse implements EventReader {
 
   /** A risk for each server that the user has not named, so that no fault could reach it. */
   get risks(): CodedRisk[] {
-    if (!this.#coversServers) return [];
-    return this.#undescribed.map(({ address, dependency = address }) => ({
+    return this.#undescribed.map(({ address, dependency, aliases = [] }) => ({
       code: "server-without-fault",
-      subjects: [address],
+      // A variable has the same name on every machine.
+      subjects: [dependency?.includes("=") === false ? dependency : address],
+      aliases: [address, address.replace(/^(?:127\.0\.0\.1|\[::1\]):/, "localhost:"), ...aliases],
+      address,
       dependency,
     }));
   }

@@ -7,7 +7,11 @@ import { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Findings } from "../findings/findings.ts";
 import { Deliveries } from "../inputs/deliveries.ts";
-import type { AuditRequest, TrafficCount } from "../results/types.ts";
+import { findHarmed } from "../evidence/harm.ts";
+import { idHistoriesOf } from "../evidence/id-histories.ts";
+import { searchFor } from "../evidence/traffic-ids.ts";
+import { redeliveriesOf } from "../findings/repetition-cause.ts";
+import type { AuditRequest, JudgedIds, TrafficCount } from "../results/types.ts";
 import { findMissing } from "./missing.ts";
 import { findRepeatedArrivals } from "./sink-arrivals.ts";
 
@@ -43,6 +47,24 @@ export function explainTraffic(
   findMissing(evidence, run, findings);
   findRepeatedArrivals(evidence, run, findings);
   return arrivals;
+}
+
+/** Tells a traffic which of its ids can show what the rows of its sink should be. */
+export function judgeTrafficIds(
+  evidence: Evidence,
+  { trafficIds }: AuditRequest,
+): JudgedIds | undefined {
+  if (trafficIds === undefined) return undefined;
+  const { ids, hasWritesWithoutId: isBlind } = trafficIds;
+  const histories = [...idHistoriesOf(evidence, searchFor(ids), [...ids.keys()])];
+  const disturbed = histories.filter(
+    ([, history]) =>
+      history.attempts.some(({ send }) => send.outcome !== "acknowledged") ||
+      new Set(history.attempts.map(({ identity }) => identity)).size < history.copies.length ||
+      redeliveriesOf(evidence, history, null).length > 0,
+  );
+  const harmed = findHarmed(evidence, histories, { isBlind });
+  return { harmed: [...harmed], disturbed: disturbed.map(([input]) => input) };
 }
 
 function factsOf({ topic, sinkTopic, sends }: TrafficCount): (RunFact & { timeMs?: number })[] {

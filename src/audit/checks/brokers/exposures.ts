@@ -1,5 +1,7 @@
 import { CONSOLE_CLIENT_ID } from "../../../intercept/call.ts";
 import type { TopicDurability } from "../../../timeline/source.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
+import { idHistoriesOf } from "../evidence/id-histories.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning, Exposure } from "../results/warning.ts";
@@ -14,7 +16,7 @@ export interface Usage extends ProducerActivity {
   readonly replicationFactor: number;
 }
 
-/** For each warning about a producer, the fix if the warning applies to it. */
+/** For each risk or warning about a producer, the fix if it applies to that producer. */
 const RULES = {
   "acks-below-all": ({ acks, clientId }, evidence) =>
     (acks.has(0) || acks.has(1)) && clientFix(evidence, clientId, ["acks-all"]),
@@ -34,27 +36,45 @@ const RULES = {
     configs.some((config) => config.isUncleanElectionEnabled) && generalFix("no-unclean-election"),
 } satisfies Record<string, (usage: Usage, evidence: Evidence) => Fix | false>;
 
-/** Returns warnings about configs and redeliveries that could lose or duplicate records, whether or not they did in this run. */
+/** Returns warnings about configs and redeliveries that are no risks, but could lose or duplicate records. */
 export function findExposures(evidence: Evidence, areSinksUnique: boolean): CodedWarning[] {
   const usages = usagesOf(evidence);
-  // The cast is safe, because `RULES` is an object literal and has no other keys.
-  const warnings = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) =>
-    exposuresOf(evidence, code, usages),
-  );
-  return [...warnings, ...findRedelivery(evidence, areSinksUnique)];
+  return [
+    ...exposuresOf(evidence, "no-idempotence", usages),
+    ...exposuresOf(evidence, "no-fsync", usages),
+    ...findRedelivery(evidence, areSinksUnique),
+  ];
 }
 
-/** Returns the risks of the producers with acks=0 or 1, among those that `isWanted`. */
-export function findWeakAcks(evidence: Evidence, isWanted: (usage: Usage) => boolean): CodedRisk[] {
-  const code = "acks-below-all";
-  return exposuresOf(evidence, code, usagesOf(evidence).filter(isWanted)).map(
-    ({ acks, fix, topics }) => ({ code, subjects: topics, acks, fix }),
-  );
-}
-
-export function exposuresOf(
+/**
+ * Returns a risk for each producer of which every record was past its topic's retention when it was appended. A producer that
+ * has begun with an unusual input does not count, because it may write only those.
+ */
+export function findExpired(
   evidence: Evidence,
-  code: keyof typeof RULES,
+  usages: readonly Usage[],
+  arrivals: Arrivals | null,
+): CodedRisk[] {
+  const beganWithUnusual = ({ clientId, firstSendMs }: Usage): boolean =>
+    arrivals !== null &&
+    idHistoriesOf(evidence, arrivals, [...arrivals.deliveries.variants.keys()]).some(
+      ([, history]) =>
+        history.attempts.some(
+          ({ send }) => send.clientId === clientId && send.arrivalMs === firstSendMs,
+        ),
+    );
+  return usages.flatMap((usage) => {
+    const { configs, youngest } = usage;
+    if (youngest === null || configs.length === 0) return [];
+    const isExpired = configs.every(({ retentionMs = Infinity }) => youngest.ageMs > retentionMs);
+    if (!isExpired || beganWithUnusual(usage)) return [];
+    return { code: "expired-on-arrival", timestampMs: youngest.timestampMs, ...namesOf([usage]) };
+  });
+}
+
+export function exposuresOf<Code extends keyof typeof RULES>(
+  evidence: Evidence,
+  code: Code,
   usages: readonly Usage[],
 ) {
   const affected = usages.flatMap((usage) => {
@@ -68,8 +88,8 @@ export function exposuresOf(
   });
 }
 
-/** Returns a warning if kafkajs may have resolved a send() without the records of one partition. */
-export function findSkippablePartitions(evidence: Evidence): (CodedWarning & Exposure)[] {
+/** Returns a risk if kafkajs may have resolved a send() without the records of one partition. */
+export function findSkippablePartitions(evidence: Evidence): CodedRisk[] {
   const exposed = [...evidence.clientIds].flatMap((clientId) =>
     skippablePartitionsOf(evidence, clientId).map(({ topic }) => ({ topic, clientId })),
   );
@@ -118,9 +138,9 @@ function findRedelivery({ logs, consumers }: Evidence, areSinksUnique: boolean):
 
 function namesOf(
   items: readonly { readonly topic: string; readonly clientId: string }[],
-): Pick<Exposure, "topics" | "clientIds"> {
+): Pick<Exposure, "subjects" | "clientIds"> {
   return {
-    topics: [...new Set(items.map(({ topic }) => topic))].sort(),
+    subjects: [...new Set(items.map(({ topic }) => topic))].sort(),
     clientIds: [...new Set(items.map(({ clientId }) => clientId))].sort(),
   };
 }

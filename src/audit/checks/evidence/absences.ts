@@ -78,20 +78,17 @@ export function explainAbsences(
   return absences;
 }
 
-/** Returns the topic of each `unchecked` input that a group has committed past, so that it would not read it after a restart. */
+/** Returns the `unchecked` inputs that a group has committed past, so that it would not read them after a restart. */
 export function findCommittedUnchecked(
   evidence: Evidence,
   arrivals: IdSearch & { readonly absences: ReadonlyMap<number, Absence> },
-): Map<number, string> {
+): number[] {
   const positions = new Positions(evidence);
   const { absences } = arrivals;
   const unchecked = [...absences.keys()].filter((input) => absences.get(input) === "unchecked");
-  const topics = new Map<number, string>();
-  for (const [input, { copies }] of idHistoriesOf(evidence, arrivals, unchecked)) {
-    const passed = copies.find((copy) => positions.isPassed(copy));
-    if (passed !== undefined) topics.set(input, passed.log.topic);
-  }
-  return topics;
+  return [...idHistoriesOf(evidence, arrivals, unchecked)].flatMap(([input, { copies }]) =>
+    copies.some((copy) => positions.isPassed(copy)) ? input : [],
+  );
 }
 
 /** For each sink and partition, the lowest and highest offset of the inputs that have reached that sink. */

@@ -36,6 +36,8 @@ export class Activity {
   readonly failuresWithoutId: readonly Call[];
   /** When each input was first seen in a sink. */
   readonly arrivalsMs = new Map<number, number>();
+  /** By dependency, whether any call to it has shown an id. */
+  readonly showsIds = new Map<string, boolean>();
   readonly frameworks = new Frameworks();
   readonly #calls = new Map<number, Call[]>();
   /** By API, client id and partition, the processes that have sent such requests one after the other. */
@@ -117,6 +119,10 @@ export class Activity {
   }
 
   #readCall(call: Call): void {
+    this.showsIds.set(
+      call.endpoint,
+      call.inputs.length > 0 || this.showsIds.get(call.endpoint) === true,
+    );
     for (const input of call.inputs) this.#calls.getOrInsertComputed(input, () => []).push(call);
     // A failed call with neither a status nor a fault was only interrupted by its process's exit. The dependency did not
     // fail.

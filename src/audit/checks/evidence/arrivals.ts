@@ -9,6 +9,8 @@ import { TIMES } from "../common/times.ts";
 import type { AuditRequest } from "../results/types.ts";
 import { type Absence, explainAbsences } from "./absences.ts";
 import type { Evidence } from "./evidence.ts";
+import { findHarmed, hasCallsWithoutId } from "./harm.ts";
+import { isDoubted } from "../inputs/output-forms.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { locationsOf } from "./id-location.ts";
 import { type IdFinder, IdMatcher, isSerial } from "./id-matcher.ts";
@@ -239,7 +241,31 @@ export class Arrivals implements IdSearch {
   }
 
   #addGaps(sink: SinkOutputs): void {
-    for (const gap of sink.contents?.gaps ?? []) this.#addGap(sink, gap);
+    const { gaps = [] } = sink.contents ?? {};
+    for (const gap of gaps) if (gap.kind !== "new-form") this.#addGap(sink, gap);
+    const forms = gaps.filter((gap) => gap.kind === "new-form");
+    if (forms.length > 0) this.#addForms(sink, forms);
+  }
+
+  /** An output in a new form may be an error message. That is harmless if the input has gone to an alternative sink. */
+  #addForms(sink: SinkOutputs, forms: readonly Extract<SinkGap, { kind: "new-form" }>[]): void {
+    const { deliveries } = this;
+    const all = [...deliveries.ids.keys()].filter(
+      (input) =>
+        deliveries.kindOf(input) === "ordinary" &&
+        sink.finalCount(input) >= sink.requiredCount &&
+        !deliveries.isComplete((each) => (each === sink ? 0 : each.finalCount(input))),
+    );
+    const histories = [...idHistoriesOf(this.#evidence, this, all)];
+    const harmed = findHarmed(this.#evidence, histories, {
+      acceptedMs: deliveries.acceptedMs,
+      isBlind: hasCallsWithoutId(this.#evidence, histories),
+    });
+    const doubted = forms.filter((form) => isDoubted(new Set(form.inputs), all, harmed));
+    const inputs = new Set(all).intersection(new Set(doubted.flatMap((form) => form.inputs)));
+    if (doubted[0])
+      this.gaps.push({ sink: sink.name, gap: { ...doubted[0], inputs: [...inputs] } });
+    for (const input of inputs) this.shared.add(input);
   }
 
   #addGap(sink: SinkOutputs, gap: SinkGap): void {
@@ -248,15 +274,6 @@ export class Arrivals implements IdSearch {
     if (gap.kind === "old-rows") {
       this.gaps.push({ sink: sink.name, gap });
       for (const input of gap.inputs) this.shared.add(input);
-      return;
-    }
-    // Such an output may be an error message. That is harmless if the input has gone to an alternative sink.
-    if (gap.kind === "new-form") {
-      const isSetAside = (input: number): boolean =>
-        this.deliveries.isComplete((each) => (each === sink ? 0 : each.finalCount(input)));
-      const inputs = gap.inputs.filter((input) => !isSetAside(input));
-      if (inputs.length > 0) this.gaps.push({ sink: sink.name, gap: { ...gap, inputs } });
-      for (const input of inputs) this.shared.add(input);
       return;
     }
     if (gap.kind === "server-stopped") {

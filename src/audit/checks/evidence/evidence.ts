@@ -192,9 +192,10 @@ export class Evidence {
       this.unsafeTopics.push(...event.topics.map((each) => ({ ...each, timeMs: event.timeMs })));
   }
 
-  #readSend(send: Send, { identities }: IdentifiedBatch): void {
+  #readSend(send: Send, records: IdentifiedBatch): void {
+    const { identities } = records;
     const isFed = send.clientId === FEED_CLIENT_ID;
-    if (!isFed) this.producers.read(send, identities.length);
+    if (!isFed) this.producers.read(send, records);
     const log = this.logs.of(send);
     if (log !== undefined) {
       // A pending send may have begun the transaction that is open in the final log.

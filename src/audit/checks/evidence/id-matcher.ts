@@ -1,6 +1,6 @@
 import type { Decoder } from "../../codecs/decoder.ts";
 import type { IdAt } from "../../../timeline/run-events.ts";
-import { BINARY } from "../inputs/tokens.ts";
+import { BINARY } from "../inputs/output-forms.ts";
 import { fedIdsIn } from "./fed-ids.ts";
 import { jsonOf, locationsOf, parseIdLocation } from "./id-location.ts";
 
@@ -107,14 +107,12 @@ export class IdMatcher {
     );
   }
 
-  /** Returns the text of an output, with a decoded record as JSON. It leaves out other binary data, whose bytes can look like words. */
-  textOf(content: Content): string {
-    const texts = fieldsOf(content).map((field) => {
+  /** Returns the fields of an output as text, with a decoded record as JSON. */
+  textsOf(content: Content): string[] {
+    return fieldsOf(content).map((field) => {
       const value = typeof field === "string" ? field : (this.#decoder?.decode(field) ?? field);
-      if (!Buffer.isBuffer(value)) return typeof value === "string" ? value : jsonOf(value);
-      return BINARY.test(value.toString()) ? "" : value.toString();
+      return typeof value === "string" || Buffer.isBuffer(value) ? value.toString() : jsonOf(value);
     });
-    return texts.join(" ");
   }
 
   /** Returns the search for the outputs in a sink. */

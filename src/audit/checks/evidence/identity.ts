@@ -13,6 +13,7 @@ export interface IdentifiedBatch {
   readonly offsetDeltas: readonly number[];
   /** The timestamp that the producer gave the first record. LogAppendTime does not replace it in the bytes. */
   readonly firstTimestampMs: number;
+  readonly maxTimestampMs: number;
   /** Returns the start of a record's key as UTF-8 text, or null if it has no key. */
   keyAt(index: number): string | null;
   /** Returns a hash of a record's whole key. */
@@ -28,6 +29,7 @@ const NO_RECORDS: IdentifiedBatch = {
   identities: [],
   offsetDeltas: [],
   firstTimestampMs: -1,
+  maxTimestampMs: -1,
   keyAt: () => null,
   keyHashAt: () => 0,
   fieldsAt: () => [],
@@ -57,12 +59,13 @@ function identify(
   const identities: number[] = [];
   const offsetDeltas: number[] = [];
   const keyPositions: number[] = [];
-  let firstTimestampMs = baseTimestampMs;
+  let [firstTimestampMs, maxTimestampMs] = [-1, -1];
   while (identities.length < count) {
     const end = cursor.varint() + cursor.position;
     cursor.uint8(); // The attributes.
-    const timestampDelta = cursor.varlong();
-    if (identities.length === 0) firstTimestampMs += Number(timestampDelta);
+    const timestampMs = baseTimestampMs + Number(cursor.varlong());
+    if (identities.length === 0) firstTimestampMs = timestampMs;
+    maxTimestampMs = Math.max(maxTimestampMs, timestampMs);
     offsetDeltas.push(cursor.varint());
     if (end <= cursor.position || end > records.length) return NO_RECORDS;
     // The rest of the record is its key, value and headers, each with its length.
@@ -74,6 +77,7 @@ function identify(
     identities,
     offsetDeltas,
     firstTimestampMs,
+    maxTimestampMs,
     keyAt: (index) => readKey(records, keyPositions[index] ?? 0),
     keyHashAt: (index) => hashKey(records, view, keyPositions[index] ?? 0),
     fieldsAt: (index) => readFields(records, keyPositions[index] ?? 0),

@@ -1,4 +1,5 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
+import type { IdentifiedBatch } from "./identity.ts";
 import type { Send } from "./sends.ts";
 
 /** The writes of one client id to one topic. A topic that was deleted and created again counts as another. */
@@ -20,6 +21,8 @@ export interface ProducerActivity {
   hasPendingSend: boolean;
   /** Whether it had several batches without a producer id in flight to a partition on one connection. */
   hasUnsequencedPipeline: boolean;
+  /** The acknowledged record whose timestamp was the least behind its append. */
+  youngest: { readonly timestampMs: number; readonly ageMs: number } | null;
 }
 
 type Failure = Pick<Send, "resultMs" | "faultId">;
@@ -45,7 +48,8 @@ export class Producers {
   /** For each send that got OUT_OF_ORDER_SEQUENCE_NUMBER because an earlier batch was rejected, the error of that batch. */
   readonly #gapErrors = new Map<string, string>();
 
-  read(send: Send, recordCount: number): void {
+  read(send: Send, { identities, maxTimestampMs: timestampMs }: IdentifiedBatch): void {
+    const recordCount = identities.length;
     const activity = this.activityOf(send);
     if (send.outcome === "pending") {
       activity.hasPendingSend = true;
@@ -60,6 +64,7 @@ export class Producers {
     this.#readOrder(send, activity);
     if (send.outcome === "acknowledged") {
       this.acknowledgedCount += recordCount;
+      noteAge(activity, send, timestampMs);
       const previousMs = activity.lastAcknowledgedSendsMs.get(send.partition) ?? -Infinity;
       activity.lastAcknowledgedSendsMs.set(send.partition, Math.max(previousMs, send.arrivalMs));
     } else {
@@ -123,6 +128,7 @@ export class Producers {
       lastAcknowledgedSendsMs: new Map(),
       hasPendingSend: false,
       hasUnsequencedPipeline: false,
+      youngest: null,
     }));
   }
 
@@ -141,6 +147,12 @@ export class Producers {
     const failures = this.#failures.get(clientId) ?? [];
     return failures[partitionPoint(failures, ({ resultMs }) => resultMs <= timeMs) - 1];
   }
+}
+
+function noteAge(activity: ProducerActivity, { arrivalMs }: Send, timestampMs: number): void {
+  // Retention takes the time of the append for a record without a timestamp.
+  const ageMs = timestampMs < 0 ? 0 : arrivalMs - timestampMs;
+  if (ageMs < (activity.youngest?.ageMs ?? Infinity)) activity.youngest = { timestampMs, ageMs };
 }
 
 function sequenceKeyOf({ producerId, producerEpoch, topicId, partition }: Send): string {

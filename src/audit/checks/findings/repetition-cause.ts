@@ -202,7 +202,8 @@ function pairsOfCalls(evidence: Evidence, input: number): Pair[] {
   );
 }
 
-function redeliveriesOf(
+/** Returns each time that a group has fetched an id again, from a topic other than its sink. */
+export function redeliveriesOf(
   evidence: Evidence,
   { copies }: IdHistory,
   sinkTopic: string | null,

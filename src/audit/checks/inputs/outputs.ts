@@ -11,19 +11,6 @@ export interface CountRange {
   readonly maxCount: number;
 }
 
-/**
- * The rule by which a run and a traffic learn the number of outputs per input. `settled` has the counts of early inputs whose outputs
- * are all there. An input in `others` may have fewer, because the rest may be in flight, but not more. Null without a settled input.
- */
-export function countRangeOf(
-  settled: readonly number[],
-  others: readonly number[],
-): CountRange | null {
-  if (settled.length === 0) return null;
-  const counts = new Set(settled);
-  return { minCount: Math.min(...counts), maxCount: Math.max(...counts, ...new Set(others)) };
-}
-
 /** Counts the distinct outputs of each input, by their digests. An identical output is a duplicate, and does not count. */
 export class OutputCounter {
   readonly #firstDigests: (number | null)[] = [];
@@ -146,12 +133,13 @@ export class SinkOutputs implements SinkDescription {
 
   /** Sets `shape` at the end of the baseline if all inputs have the same number of outputs, and otherwise `unevenCounts`. */
   learnShape(): void {
-    const settled = this.settledInputs.map((input) => this.seenCount(input));
-    const range = countRangeOf(settled, this.#seenCounts);
+    const settled = new Set(this.settledInputs.map((input) => this.seenCount(input)));
     this.#firstSeenMs = null;
-    if (this.outputsPerInput !== undefined || range === null) return;
-    if (range.minCount === range.maxCount) this.shape = range.maxCount;
-    else this.unevenCounts = range;
+    if (this.outputsPerInput !== undefined || settled.size === 0) return;
+    // Another input may have fewer, because the rest may be in flight, but not more.
+    const [minCount, maxCount] = [Math.min(...settled), Math.max(...new Set(this.#seenCounts))];
+    if (minCount === maxCount) this.shape = maxCount;
+    else this.unevenCounts = { minCount, maxCount };
   }
 
   #see(input: number, count: number): void {

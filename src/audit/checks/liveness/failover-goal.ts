@@ -6,8 +6,9 @@ import type { Work } from "./work.ts";
 
 /**
  * The goal while a broker stays down: the client fails over. The broker was killed while it held a request, and the new
- * leader or coordinator must serve one of the same API for the same partition, group or transactional id. Output does not
- * restart the timeout, because the partitions on the other brokers keep producing it.
+ * leader or coordinator must serve one of the same API for the same partition, group or transactional id. With a feed
+ * and a sink, new input must also arrive from each partition that the broker has led, because one client's request does not show
+ * that a consumer has moved. Only the output of those partitions restarts the timeout, because the others keep producing theirs.
  */
 export class SuccessorGoal implements Goal {
   /** The time that the client gets to reach the new leader or coordinator. */
@@ -23,6 +24,8 @@ export class SuccessorGoal implements Goal {
   #movedMs: number;
   /** For each group with lag: the sum of its committed offsets, and since when it has lagged without a change of that sum. */
   readonly #lagging = new Map<string, { readonly committed: number; readonly sinceMs: number }>();
+  /** The partitions of the input that have yet to deliver. */
+  readonly #undelivered: Set<number>;
 
   constructor(work: Work, goal: FailoverGoal, beginMs: number) {
     this.#work = work;
@@ -33,11 +36,15 @@ export class SuccessorGoal implements Goal {
     this.#failoverMs = work.timeoutCovering(work.requestTimeout.announcedMs) + gapMs;
     this.#firstNewInput = work.inputCount;
     this.#movedMs = beginMs;
+    const fed = work.isFed && work.hasSink && work.run.isService ? [...work.partitions] : [];
+    this.#undelivered = new Set(fed.filter((at) => goal.led?.includes(`${work.inputTopic}-${at}`)));
     this.#findOldestWaiting();
   }
 
   get isMet(): boolean {
-    return this.#work.served.hasOneLike(this.#goal, this.#goal.downMs);
+    return (
+      this.#undelivered.size === 0 && this.#work.served.hasOneLike(this.#goal, this.#goal.downMs)
+    );
   }
 
   /** If input gets stuck in the first half of the wait, the timeout is extended so that it counts from that moment. */
@@ -54,10 +61,16 @@ export class SuccessorGoal implements Goal {
       else if (this.#lagging.get(group)?.committed !== committed)
         this.#lagging.set(group, { committed, sinceMs: timeMs });
     }
-    if (this.#work.deliveries.justArrived.some((input) => input <= this.#oldestWaiting))
-      this.#movedMs = timeMs;
+    const { deliveries } = this.#work;
+    const isProgress = deliveries.justArrived.some((at) =>
+      this.#undelivered.has(deliveries.partitionOf(at)),
+    );
+    for (const input of deliveries.justArrived) {
+      if (input <= this.#oldestWaiting) this.#movedMs = timeMs;
+      if (input >= this.#firstNewInput) this.#undelivered.delete(deliveries.partitionOf(input));
+    }
     this.#findOldestWaiting();
-    return false;
+    return isProgress;
   }
 
   label(silence: Silence): WaitStatus {

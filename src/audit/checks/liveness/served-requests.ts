@@ -28,8 +28,10 @@ export class ServedRequests {
 
   add(request: RequestLogEntry): void {
     const { timestampMs, errors, sender } = request;
-    const isServed =
-      errors === null ? sender.acks === 0 : !errors.some((each) => MISDIRECTED.has(each));
+    // A coordinator that rejects a commit has none.
+    const isFailure = (error: string) =>
+      request.api.endsWith("OffsetCommit") || MISDIRECTED.has(error);
+    const isServed = errors === null ? sender.acks === 0 : !errors.some(isFailure);
     for (const key of isServed ? keysOf(request) : [])
       this.#lastMs.set(key, Math.max(timestampMs, this.#lastMs.get(key) ?? 0));
   }

@@ -1,6 +1,7 @@
 // A risk is a way to lose records that the audit has seen, and that no fault has tested. It prevents a pass unless the user
-// allows it by name (rule `stated-scope`).
+// allows it by name (rule `stated-scope`). verdict/risks.ts decides each.
 import { unknownName } from "../../../base/unknown-name.ts";
+import { validateTopicName } from "../../../protocol/topic-names.ts";
 import type { Coded, Fix } from "./cause.ts";
 
 /** The codes of the risks. docs/testing/verdict.md defines each. */
@@ -9,23 +10,43 @@ export const RISK_CODES = [
   "single-replica",
   "min-isr-1",
   "unclean-election",
+  "expired-on-arrival",
   "kafkajs-skips-partition",
   "faults-without-hit",
   "committed-without-output",
   "server-without-fault",
 ] as const;
 
-/** `subjects` are its topics, or its server's address. src/audit/report/findings/risks.ts has the words for each code. */
-export type CodedRisk = { readonly subjects: readonly string[] } & Coded<{
-  "acks-below-all": { acks: readonly number[]; fix: Fix };
+/** A variable, a host or a socket's path, or a host and its port. */
+const SERVER = /^(?:[^\s,:]+|\[[\da-f:.]+\])(?::\d+)?$/i;
+
+/** `subjects` are its topics, or its server. src/audit/report/findings/risks.ts has the words for each code. */
+export type CodedRisk = ProducerRisk | OtherRisk;
+
+/** A risk in how a producer writes, or in the config of its topic. It is a warning too, also if the user has chosen it. */
+export type ProducerRisk = {
+  readonly subjects: readonly string[];
+  readonly clientIds: readonly string[];
+  readonly fix?: Fix;
+} & Coded<{
+  "acks-below-all": { acks: readonly number[] };
   "single-replica": object;
   "min-isr-1": object;
   "unclean-election": object;
+  /** `timestampMs` is the newest that a record had. */
+  "expired-on-arrival": { timestampMs: number };
   "kafkajs-skips-partition": object;
+}>;
+
+type OtherRisk = { readonly subjects: readonly string[] } & Coded<{
   "faults-without-hit": { faults: readonly TestFault[] };
   "committed-without-output": { count: number };
-  /** `dependency` is the value of `--dependency` that names the server. */
-  "server-without-fault": { dependency: string };
+  /** `dependency` is the value of `--dependency` that names the server, and `aliases` are its other names in `allow`. */
+  "server-without-fault": {
+    address: string;
+    dependency: string | undefined;
+    aliases: readonly string[];
+  };
 }>;
 
 /** A request fault or disk fault that a test has injected itself, and not through a scenario. */
@@ -44,35 +65,26 @@ export function findFaultsWithoutHit(faults: readonly TestFault[]): CodedRisk[] 
   return [{ code: "faults-without-hit", subjects: [], faults }];
 }
 
-/** Returns the entries of the option `allow` that name exactly this risk. */
+/** Returns the entry of the option `allow` for each subject of a risk. */
 export function entriesOf({ code, subjects }: CodedRisk): string[] {
   return subjects.length === 0 ? [code] : subjects.map((subject) => `${code}:${subject}`);
 }
 
-/** Returns why a text is not an entry of the option `allow`, or undefined if it is one. */
+/** Returns the entries of the option `allow` that name a risk by another name of its subject. */
+export function aliasesOf(risk: CodedRisk): string[] {
+  return "aliases" in risk ? risk.aliases.map((alias) => `${risk.code}:${alias}`) : [];
+}
+
+/** Returns why a text can match no risk as an entry of the option `allow`, or undefined if it can. */
 export function problemOfEntry(entry: string): string | undefined {
   const [code] = entry.split(":");
   if (!RISK_CODES.some((each) => each === code)) return unknownName("risk", code, RISK_CODES);
-  return entry === `${code}:` ? `expected a topic or an address after "${entry}"` : undefined;
-}
-
-/** Applies the option `allow`. Returns the risks that are left, and an entry for each risk and subject that it has allowed. */
-export function applyAllow(
-  all: readonly CodedRisk[],
-  allow: readonly string[] = [],
-): { readonly risks: CodedRisk[]; readonly allowed: string[] } {
-  // A run sees only IP addresses.
-  const given = allow.flatMap((entry) =>
-    ["127.0.0.1", "[::1]"].map((host) => entry.replace(/:localhost(?=:\d+$)/, `:${host}`)),
-  );
-  const allowed = new Set<string>();
-  const risks = all.flatMap((risk) => {
-    const entries = entriesOf(risk);
-    for (const entry of entries)
-      if (given.includes(risk.code) || given.includes(entry)) allowed.add(entry);
-    if (entries.every((entry) => allowed.has(entry))) return [];
-    const subjects = risk.subjects.filter((subject) => !allowed.has(`${risk.code}:${subject}`));
-    return { ...risk, subjects };
-  });
-  return { risks, allowed: [...allowed] };
+  if (entry === code) return undefined;
+  if (code === "faults-without-hit") return `expected nothing after "${code}"`;
+  const subject = entry.slice(`${code}:`.length);
+  const [isValid, expected] =
+    code === "server-without-fault"
+      ? [SERVER.test(subject), "one variable, host, HOST:PORT or socket"]
+      : [validateTopicName(subject) === null, "one topic"];
+  return isValid ? undefined : `expected ${expected} after "${code}:", but got "${subject}"`;
 }

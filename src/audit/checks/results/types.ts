@@ -83,12 +83,31 @@ export interface TrafficCount {
   }[];
 }
 
+/** The topics of a traffic: its own, its sink, and each other one that was sent one of its ids. */
+export interface TrafficTopics {
+  readonly topics: readonly string[];
+  /** Whether a further topic was written during the traffic, and has shown no id. */
+  readonly hasWritesWithoutId: boolean;
+}
+
+/** The positions of some of a traffic's ids in `AuditRequest.trafficIds`. */
+export interface JudgedIds {
+  /** Those whose rows may report a failure. */
+  readonly harmed: readonly number[];
+  /** Those that were delivered again or met a failed write, so that they do not show the number of rows. */
+  readonly disturbed: readonly number[];
+}
+
 /** The options of an audit, and what its caller knows besides the timeline. */
 export interface AuditRequest extends AuditOptions {
+  /** Set for the audit of a traffic: the topics that it covers besides `topics`, and that need no checked record. */
+  readonly otherTopics?: readonly string[] | undefined;
   /** Set for the audit of a traffic: when that began. Earlier writes and findings do not count, and neither do failed writes. */
   readonly trafficStartMs?: number | undefined;
   /** Set if a traffic has counted lost or duplicated ids. Each then gets a finding. */
   readonly trafficCount?: TrafficCount | undefined;
+  /** Set if consumers write a traffic's sink: its acknowledged ids, which the audit is to judge. */
+  readonly trafficIds?: (TrafficTopics & { readonly ids: readonly string[] }) | undefined;
   /** The faults of the test, of which one must have hit. A run has its coverage instead. */
   readonly testFaults?: readonly TestFault[] | undefined;
   /** Set for an audit of a run so far, which only explains a likely finding: the inputs to treat as missing. */
@@ -147,6 +166,8 @@ export interface AuditTotals {
   readonly outputsPerInput?:
     | readonly { readonly sink: string; readonly count: number }[]
     | undefined;
+  /** The `unchecked` inputs that a group has committed past, if there are any. */
+  readonly committedUnchecked?: number | undefined;
   /** The expected sinks in which any record or line with an id has counted, because `idAt` does not describe each output. */
   readonly sinksWithoutPattern?: readonly string[] | undefined;
 }

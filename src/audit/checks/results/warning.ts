@@ -1,11 +1,13 @@
 import type { FlushConfig } from "../../../base/flush-config.ts";
 import type { UnsupportedRequestEvent } from "../../../timeline/run-events.ts";
 import type { Coded, Fix } from "./cause.ts";
+import type { ProducerRisk } from "./risk.ts";
 import type { KnownEntry } from "../../../timeline/known-entry.ts";
 
 /** A producer or consumer whose configs or behaviour could lose or duplicate records, whether or not they did. */
 export interface Exposure {
-  readonly topics: readonly string[];
+  /** Its topics. */
+  readonly subjects: readonly string[];
   readonly clientIds: readonly string[];
   readonly fix: Fix;
 }
@@ -14,15 +16,12 @@ interface Topics {
   readonly topics: readonly string[];
 }
 
-/** Something that is worth knowing, and does not change the verdict, although a risk of the same code does. src/audit/report/findings/warnings.ts has the words for each code. */
-export type CodedWarning = Coded<{
-  "acks-below-all": Exposure & { acks: readonly number[] };
+/** Something that is worth knowing, and does not change the verdict. src/audit/report/findings/warnings.ts has the words for each code. */
+export type CodedWarning = ProducerRisk | OtherWarning;
+
+export type OtherWarning = Coded<{
   "no-idempotence": Exposure;
-  "single-replica": Exposure;
-  "min-isr-1": Exposure;
   "no-fsync": Exposure;
-  "unclean-election": Exposure;
-  "kafkajs-skips-partition": Exposure;
   /** `fix` is null if the sinks show that no redelivery has left a duplicate. */
   redelivery: Omit<Exposure, "fix"> & { count: number; fix: Fix | null };
   /** `pollMs` is the time that a full poll would take. */
@@ -32,8 +31,7 @@ export type CodedWarning = Coded<{
   "unsupported-request": Omit<UnsupportedRequestEvent, "kind">;
   /** `number` is the position of the entry in the option `known`, counted from 1. */
   "unmatched-known": { number: number; entry: KnownEntry };
-  /** `count` is the number of `unchecked` inputs that a group has committed past. */
-  "committed-without-output": { count: number };
+  "unmatched-allow": { entry: string };
   "idle-during-faults": object;
   "equal-records": Topics;
   "commit-maybe-lost": { group: string };

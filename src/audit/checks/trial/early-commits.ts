@@ -19,6 +19,14 @@ interface Passed {
   inputs: readonly number[];
 }
 
+/** An exit of an instance, and the inputs that were pending in the first read of the sinks since it had stopped working. */
+interface Exit {
+  readonly process: string;
+  readonly stoppedMs: number;
+  timeMs: number;
+  inputs?: readonly number[];
+}
+
 /**
  * Finds the commits that are ahead of the sinks. Such a commit is no finding, because the application may have a
  * durable buffer. It shows when a kill would lose input if it has none (Pillai et al., OSDI 2014).
@@ -26,8 +34,9 @@ interface Passed {
 export class EarlyCommits implements OutputView {
   hasCommittedEarly = false;
   clearedMs = -Infinity;
-  /** The inputs that were committed before their output was in the sink, at a time when no fault could explain the delay. */
-  readonly passedWithoutFault = new Set<number>();
+  /** The inputs that were committed before their output was in the sink, when no fault could explain the delay, and when that was seen. */
+  readonly passedWithoutFault = new Map<number, number>();
+  readonly exits: Exit[] = [];
   readonly #deliveries: Deliveries;
   readonly #traffic: ObservedTraffic;
   /** The inputs that no commit has passed yet. */
@@ -99,14 +108,19 @@ export class EarlyCommits implements OutputView {
     const passed = this.#passed.find(
       (each) => each.timeMs >= this.#stepBeginMs && this.#isConfirmed(each),
     );
-    if (topic === null || passed === undefined) return null;
+    if (topic === null || passed === undefined || this.#isPipeline) return null;
     const { partition, inputs } = passed;
     const offset = this.#deliveries.offsets[inputs[0] ?? 0] ?? 0;
     return { topic, partition, offset, clientPort: this.#committers.get(partition) ?? null };
   }
 
-  /** Whether the application reads its own writes: the first stage of a pipeline rightly commits before the last one has its output. */
-  get isPipeline(): boolean {
+  get needsRead(): boolean {
+    const isAhead = this.#passed.length + this.passedWithoutFault.size > 0;
+    return isAhead && this.exits.some(({ inputs }) => inputs === undefined);
+  }
+
+  /** Whether the application reads its own writes. No kill is then aimed at a commit, which may be that of the first stage. */
+  get #isPipeline(): boolean {
     const { lags, writtenTopics } = this.#traffic;
     return lags
       .values()
@@ -125,9 +139,18 @@ export class EarlyCommits implements OutputView {
     else if (event.kind === "request") this.#readRequest(event);
     else if (event.kind === "group-lag") this.#readOffsets(event.timeMs);
     else if (event.kind === "sink-read" && event.error === null) this.#readSink(event);
+    else if (event.kind === "kill" || event.kind === "process-exit") this.#readExit(event);
     const { lags } = this.#traffic;
-    if (lags.size > 0 && this.#passed.every(({ timeMs }) => timeMs < this.#stepBeginMs))
+    const isClear = this.#passed.every(({ timeMs }) => timeMs < this.#stepBeginMs);
+    if (lags.size > 0 && (isClear || this.#isPipeline))
       this.clearedMs = Math.min(...Array.from(lags.values(), ({ startMs }) => startMs));
+  }
+
+  #readExit({ kind, process, timeMs }: RunEvent & { readonly process: string }): void {
+    const frozen = this.exits.find((each) => each.process === process && each.timeMs === Infinity);
+    if (frozen !== undefined) frozen.timeMs = timeMs;
+    else
+      this.exits.push({ process, stoppedMs: timeMs, timeMs: kind === "kill" ? Infinity : timeMs });
   }
 
   #readRecovery(event: RunEvent): void {
@@ -161,11 +184,10 @@ export class EarlyCommits implements OutputView {
     }
   }
 
-  /** Returns the offset that all groups have reached, by partition of the input. Returns none for a pipeline. */
+  /** Returns the offset that all groups have reached, by partition of the input. */
   #committedOffsets(): Map<number, number> {
     const all = [...this.#traffic.lags.values()].flatMap(({ offsets }: GroupLagEvent) => offsets);
     const committed = new Map<number, number>();
-    if (this.isPipeline) return committed;
     for (const { topic, partition, offset } of all) {
       if (topic === this.#deliveries.source?.topic)
         committed.set(partition, Math.min(offset, committed.get(partition) ?? Infinity));
@@ -176,13 +198,20 @@ export class EarlyCommits implements OutputView {
   #readSink({ sink, timeMs, isRescan }: SinkReadEvent & RunEvent): void {
     for (const passed of this.#passed) {
       const pending = passed.inputs.filter((input) => this.#deliveries.isPending(input));
-      this.hasCommittedEarly ||= pending.length < passed.inputs.length && this.#isConfirmed(passed);
+      const hasArrived = pending.length < passed.inputs.length;
+      this.hasCommittedEarly ||= hasArrived && this.#isConfirmed(passed) && !this.#isPipeline;
       passed.inputs = pending;
     }
     this.#passed = this.#passed.filter(({ inputs }) => inputs.length > 0);
     const previousMs = this.#readsMs.get(sink)?.[1] ?? -Infinity;
     this.#readsMs.set(sink, [previousMs, timeMs]);
     if (isRescan === true) this.#scansMs.set(sink, previousMs);
+    this.#noteLacks();
+  }
+
+  #noteLacks(): void {
+    for (const exit of this.exits)
+      if (exit.stoppedMs < this.#checkedMs()) exit.inputs ??= this.#deliveries.pendingInputs();
     const { sinks } = this.#deliveries;
     const scannedMs = Math.min(...sinks.map(({ name }) => this.#scansMs.get(name) ?? -Infinity));
     for (const passed of this.#passed) {
@@ -192,7 +221,8 @@ export class EarlyCommits implements OutputView {
         !this.#isConfirmed(passed)
       )
         continue;
-      for (const input of passed.inputs) this.passedWithoutFault.add(input);
+      for (const input of passed.inputs)
+        this.passedWithoutFault.getOrInsert(input, this.#checkedMs());
     }
   }
 

@@ -13,7 +13,8 @@ import { Steps } from "../verdict/steps.ts";
 import { RunViews } from "./views.ts";
 import type { CodedWarning } from "../results/warning.ts";
 import { KnownEntries } from "../verdict/known.ts";
-import type { EarlyCommitCount, RunRisks } from "../verdict/risks.ts";
+import { type EarlyInputs, findEarlyInputs, type Lack } from "../applications/early-inputs.ts";
+import type { RunRisks } from "../verdict/risks.ts";
 import { findCommittedUnchecked } from "../evidence/absences.ts";
 import type { EarlyCommits } from "./early-commits.ts";
 import { type LikelyFinding, LikelyFindings } from "./likely-findings.ts";
@@ -86,6 +87,7 @@ export function readRun(
   const cured = doubts.filter(({ code }) => code === "input-rejected" && check.hasRecovered);
   const isExcused = doubts.length + lasting.length > obstacles.length + cured.length;
   const checked = checkOutput(check, liveness, { hasEndedEarly, isExcused });
+  const early = arrivals && earlyInputsIn(evidence, arrivals, views.commits);
   return {
     hasCheck: aggregate.isChecked,
     wrongOutput: checked.wrongOutput,
@@ -105,31 +107,32 @@ export function readRun(
       doubtSchemas(decoder, deliveries),
     ),
     warnings: [...warnings, ...rate.warnings()],
-    risks: {
-      traffic: views.traffic,
-      hasInput: deliveries.source !== null,
-      earlyCommits: arrivals === null ? [] : countEarlyCommits(evidence, arrivals, views.commits),
-      servers: dependencies.risks,
-    },
+    risks: { traffic: views.traffic, deliveries, arrivals, dependencies, early },
   };
 }
 
-/** Counts the inputs that were committed before their output: those that arrived later, and the last ones, which never did. */
-function countEarlyCommits(
+/** Collects the inputs that the sinks have lacked after their commit: those that arrived later, and the last ones, which never did. */
+function earlyInputsIn(
   evidence: Evidence,
   arrivals: Arrivals,
-  commits: EarlyCommits,
-): EarlyCommitCount[] {
-  if (commits.isPipeline) return [];
-  const { source, expectedSinks } = arrivals.deliveries;
-  const topics = findCommittedUnchecked(evidence, arrivals);
-  for (const input of commits.passedWithoutFault.intersection(arrivals.arrived))
-    topics.set(input, source?.topic ?? "");
-  const areSinksTopics = commits.topics.length === expectedSinks.length;
-  return Array.from(
-    Map.groupBy(topics.values(), (topic) => topic),
-    ([topic, { length }]) => ({ topic, earlyCommitCount: length, areSinksTopics }),
-  );
+  { passedWithoutFault, exits }: EarlyCommits,
+): EarlyInputs {
+  const { source, activity } = evidence;
+  const last = findCommittedUnchecked(evidence, arrivals);
+  const lacks: Lack[] = [...passedWithoutFault]
+    .filter(([input]) => arrivals.arrived.has(input))
+    .concat(last.map((input) => [input, source.endMs]))
+    .map(([input, timeMs]) => ({ input, timeMs }));
+  const kills = source.faults.filter(({ kind }) => kind === "application-crash");
+  for (const { process, timeMs, inputs = [] } of exits) {
+    if (!kills.some(({ startMs, endMs }) => startMs <= timeMs && timeMs <= (endMs ?? Infinity)))
+      continue;
+    const wasKilledOn: Lack["wasKilledOn"] = ({ topic, partition }, clientId) =>
+      (activity.processOf("Fetch", { topic, partition, clientId }, timeMs) ?? process) === process;
+    for (const input of inputs)
+      if (arrivals.arrived.has(input)) lacks.push({ input, timeMs, wasKilledOn });
+  }
+  return findEarlyInputs(evidence, arrivals, lacks, arrivals.deliveries.expectedSinks);
 }
 
 /** Returns the results of the waits and, from those and the final reads of the sinks, the arrivals. */

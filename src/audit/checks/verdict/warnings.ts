@@ -1,15 +1,15 @@
 import { isFlushMsIgnored } from "../../../base/flush-config.ts";
-import { findCommittedUnchecked } from "../evidence/absences.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning } from "../results/warning.ts";
 import type { CheckResults } from "./doubts.ts";
-import { findExposures, findSkippablePartitions, usagesOf } from "../brokers/exposures.ts";
+import { findExposures, usagesOf } from "../brokers/exposures.ts";
 
 /** Returns the warnings: first those about records that could not be checked, then those about risky configs and redeliveries. */
 export function findWarnings(
   evidence: Evidence,
   { findings, arrivals, uncheckedGroups, topicsWithEqualPayloads }: CheckResults,
+  ofRisks: readonly CodedWarning[],
 ): CodedWarning[] {
   const { source, traffic, logs, producers } = evidence;
   const topicsWhere = (applies: (producer: ProducerActivity) => boolean): string[] =>
@@ -31,17 +31,14 @@ export function findWarnings(
     findings.every(({ fault }) => fault === null);
   const areSinksUnique =
     arrivals?.areAllRead === true && arrivals.sinks.every(({ repeats }) => repeats.size === 0);
-  const count = arrivals === null ? 0 : findCommittedUnchecked(evidence, arrivals).size;
   return [
-    ...(count > 0 ? [{ code: "committed-without-output", count } as const] : []),
     ...(wasIdle ? [{ code: "idle-during-faults" } as const] : []),
     ...[...uncheckedGroups].sort().map((group) => ({ code: "commit-maybe-lost", group }) as const),
     ...unchecked
       .map(([code, topics]) => ({ code, topics: [...new Set(topics)].sort() }))
       .filter(({ topics }) => topics.length > 0),
-    // A run that follows ids reports such records as `missing`.
-    ...(arrivals === null ? findSkippablePartitions(evidence) : []),
     ...findIgnoredFlushMs(evidence),
+    ...ofRisks,
     ...findExposures(evidence, areSinksUnique),
   ];
 }

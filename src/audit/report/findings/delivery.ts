@@ -86,7 +86,7 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
   }),
   "sink-incomplete": ({ sink, gap }) => GAPS[gap](sink),
   "new-output-form": ({ sink, count, line, earlierLine }) => ({
-    reason: `For ${records(count, "accepted")}, ${sink} has "${line}" or the like in place of an output such as "${earlierLine}". Its words differ from those of the outputs before the first fault, so it may report an error, and the input may be lost.`,
+    reason: `For ${records(count, "accepted")}, ${sink} has "${line}" or the like in place of an output such as "${earlierLine}". Only inputs that a fault has harmed have such an output, so it may report an error, and the input may be lost.`,
     remedy: String.raw`Say what an output looks like, with the words that mean success: --id-at 'pattern:order (\d+) saved', or 'pattern:"order":(\d+),"status":"saved"'. If both forms are outputs, name both, as in (?:saved|updated).`,
   }),
   "ended-early": ({ pendingCount }) => ({

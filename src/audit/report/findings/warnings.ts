@@ -1,33 +1,21 @@
 import { describeFlushMs } from "../../../base/flush-config.ts";
 import { FULL_POLL_RECORDS } from "../../checks/trial/processing-rate.ts";
 import { TIMES } from "../../checks/common/times.ts";
-import type { CodedWarning } from "../../checks/results/warning.ts";
+import type { CodedWarning, OtherWarning } from "../../checks/results/warning.ts";
+import type { ProducerRisk } from "../../checks/results/risk.ts";
 import { describeFix } from "../advice/advice.ts";
-import { acksConfig, formatSeconds, quote } from "../text/values.ts";
+import { formatSeconds, quote } from "../text/values.ts";
 import { agree, list, records, type WordsByCode, wordsOf } from "../text/grammar.ts";
 import type { AuditReport, Warning } from "../model/types.ts";
+import { explainRisk } from "./risks.ts";
 import { formatEntry } from "./known.ts";
 
-export const KAFKAJS_BUG =
-  "It can resolve a send() to several partitions without the one whose leader has changed, on Apache Kafka too " +
-  "(https://github.com/tulios/kafkajs/issues/1303).";
-
 /** The words for each warning. A code without them does not compile. */
-const WORDS: WordsByCode<CodedWarning, string> = {
-  "acks-below-all": ({ acks }) =>
-    `With ${list(acks.map(acksConfig))}, Kafka can lose unreplicated records when a leader fails, whether or not any were lost here.`,
+const WORDS: WordsByCode<OtherWarning, string> = {
   "no-idempotence": () => "Without idempotence, a retry can store a record twice or out of order.",
-  "single-replica": () =>
-    "With replication factor 1, the loss of one disk loses all records of a partition.",
-  "min-isr-1": () =>
-    "With min.insync.replicas=1, a leader whose followers have fallen behind acknowledges records alone, even with acks=all.",
   "no-fsync": () =>
     "Records are acknowledged before they are fsynced, so a power loss of all nodes loses the most recent ones. " +
     "That is Kafka's default, and no change to the application prevents it.",
-  "unclean-election": () =>
-    "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
-  "kafkajs-skips-partition": ({ topics }) =>
-    `kafkajs may have dropped records for ${list(topics)} that the audit cannot see. ${KAFKAJS_BUG}`,
   redelivery: ({ count, fix }) =>
     `${records(count)} ${agree(count, "was", "were")} delivered again, as is normal after a rebalance, restart or lost response.` +
     (fix === null ? " The sinks show no duplicate." : ""),
@@ -50,10 +38,8 @@ const WORDS: WordsByCode<CodedWarning, string> = {
       : "Holdfast does not support that request, so lower the client's protocol version or turn off the feature that sends it."),
   "unmatched-known": ({ number, entry }) =>
     `Entry ${number} of "known" matched no finding (${formatEntry(entry)}). Remove it if its bug is fixed.`,
-  "committed-without-output": ({ count }) =>
-    `${records(count)} from the end of the input ${agree(count, "was", "were")} committed but had no output, and ${agree(count, "is", "are")} lost ` +
-    "unless the application has durable state, such as an open window of Kafka Streams. " +
-    "If it keeps its batch in memory, commit only after the output is written.",
+  "unmatched-allow": ({ entry }) =>
+    `The entry ${JSON.stringify(entry)} of "allow" matched no risk. Correct it, or remove it if the risk is gone.`,
   "idle-during-faults": () =>
     "No fault met any traffic: the application was idle during each of them.",
   "equal-records": ({ topics }) =>
@@ -78,10 +64,15 @@ const WORDS: WordsByCode<CodedWarning, string> = {
 /** Puts a warning into words. */
 export function describeWarning(warning: CodedWarning): Warning {
   const count = "count" in warning && { count: warning.count };
-  const words = { code: warning.code, message: wordsOf(WORDS, warning), ...count };
-  if (!("fix" in warning)) return words;
-  const { topics, clientIds, fix } = warning;
+  const message = isRisk(warning) ? explainRisk(warning).reason : wordsOf(WORDS, warning);
+  const words = { code: warning.code, message, ...count };
+  if (!("clientIds" in warning)) return words;
+  const { subjects: topics, clientIds, fix } = warning;
   return { ...words, topics, clientIds, ...(fix && { fix: describeFix(fix) }) };
+}
+
+function isRisk(warning: CodedWarning): warning is ProducerRisk {
+  return !(warning.code in WORDS);
 }
 
 /** Adds to a warning about the run how often it was given. */

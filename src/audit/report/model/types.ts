@@ -3,6 +3,7 @@ import type {
   AuditTotals,
   ClientUse,
   CodedAssumption,
+  JudgedIds,
   Timeline,
   Verdict,
 } from "../../checks/results/types.ts";
@@ -33,10 +34,17 @@ export interface AuditReport {
   readonly scope: "end-to-end" | "aggregate" | "brokers";
   /** The reasons why the audit cannot pass even without an error, such as an unreadable ledger. */
   readonly doubts: readonly Doubt[];
-  /** The risks that the user has not allowed. They are in `doubts` too, unless there is an error or a kill has tested them. */
+  /** The risks that the user has not allowed. They are in `doubts` too, unless there is an error or another trial has tested them. */
   readonly risks?: readonly Doubt[] | undefined;
   /** The risks that the option `allow` has matched, each as its code and subject, such as `acks-below-all:metrics`. */
   readonly allowed?: readonly string[] | undefined;
+  /** The risks that a kill of a run has tested, in the same form. */
+  readonly tested?: readonly string[] | undefined;
+  /**
+   * Only for the traffic that has asked for the audit.
+   * @internal
+   */
+  readonly trafficIds?: JudgedIds | undefined;
   /** The faults that have hit, and those that have not. Only the audit of a run has it. */
   readonly coverage?: FaultCoverage | undefined;
   /** The steps that the run has played, in order and part by part. An exploration has its points instead. */
@@ -163,6 +171,8 @@ export interface Doubt {
   readonly reason: string;
   /** The option or change that settles it, as a sentence. */
   readonly remedy: string;
+  /** For a risk, the entries of the option `allow` that name it or one of its topics. */
+  readonly entries?: readonly string[] | undefined;
   /** The application's last warnings and errors. One doubt of an inconclusive or broken run has them. */
   readonly quotes?: readonly Quote[] | undefined;
 }
@@ -176,7 +186,7 @@ export interface Warning {
   readonly topics?: readonly string[] | undefined;
   readonly clientIds?: readonly string[] | undefined;
   readonly fix?: Advice | undefined;
-  /** For `redelivery` and `committed-without-output`, the number of records. */
+  /** For `redelivery`, the number of records. */
   readonly count?: number | undefined;
 }
 

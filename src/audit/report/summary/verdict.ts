@@ -299,10 +299,10 @@ export function totalOf(findings: readonly Pick<Finding, "count">[]): number {
   return findings.reduce((sum, { count }) => sum + count, 0);
 }
 
-function passingHeadline({ findings, warnings, totals, scope }: AuditReport): string {
+function passingHeadline({ findings, totals, scope }: AuditReport): string {
   const known = knownIn({ findings });
   if (known.length > 0) return `No error other than the known findings: ${titlesOf(known)}`;
-  const committedCount = warnings.find(({ code }) => code === "committed-without-output")?.count;
+  const committedCount = totals.committedUnchecked;
   const titles = [
     committedCount && `${countOf(committedCount, "record")} committed without an output`,
     titlesOf(findings),

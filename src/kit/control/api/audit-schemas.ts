@@ -104,6 +104,7 @@ const doubt = z.object({
   code: code<NonNullable<Doubt["code"]>>().optional(),
   reason: z.string(),
   remedy: z.string(),
+  entries: texts.optional(),
   quotes: quotes.optional(),
 });
 
@@ -140,6 +141,12 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
   doubts: z.array(doubt).describe("Why the audit cannot pass even without an error"),
   risks: z.array(doubt).optional().describe("The risks that the option allow lacks"),
   allowed: texts.optional().describe("The risks that the option allow has matched"),
+  trafficIds: z
+    .object({ harmed: z.array(z.int()), disturbed: z.array(z.int()) })
+    .optional()
+    .describe(
+      "Only from audit-traffic: the positions of the ids that a fault has harmed or disturbed",
+    ),
   coverage: z.object({ hit: texts, missed: texts, untested: texts, skipped: texts }).optional(),
   dependencies: z
     .object({

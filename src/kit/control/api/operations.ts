@@ -95,6 +95,12 @@ const scenarioResult = z.object({
   name: z.string(),
   metTraffic: z.boolean().describe("False only if the scenario was cancelled"),
   steps: z.array(z.string()),
+  victim: z
+    .object({ node: z.int(), clientPort: z.int(), partitions: z.array(z.string()) })
+    .optional()
+    .describe(
+      "The connection of the client that the caller is to kill, and the partitions in its last request",
+    ),
 });
 
 const TABLE = {
@@ -358,7 +364,12 @@ const TABLE = {
     kind: "mutation",
     summary: "Start a scenario, and respond as soon as no request of a client can miss it",
     // A crash scenario returns when the caller must kill its application, so it cannot run in the background.
-    input: scenarioInput(SCENARIO_NAMES.filter((each) => !isCrashScenario(each))),
+    input: scenarioInput(SCENARIO_NAMES.filter((each) => !isCrashScenario(each))).extend({
+      waitsForCaller: z
+        .boolean()
+        .optional()
+        .describe("Keep a dead node down until keep-down says otherwise"),
+    }),
     output: z.object({ id: z.int().describe("The id to pass to wait-for-scenario") }),
     arguments: ["name"],
     example: { name: "lost-ack", topic: "orders" },
@@ -411,6 +422,7 @@ const TABLE = {
       topic,
       partition: count.optional().describe("The partition in which the page begins; default 0"),
       offset: z.int().min(0).optional().describe("The offset at which it begins; default 0"),
+      withTexts: z.boolean().optional().describe("Add the fields of each record"),
       ...wait,
     }),
     output: z.object({
@@ -419,7 +431,7 @@ const TABLE = {
           ids: z.array(z.string()),
           checksum: z.int(),
           text: z.string().optional(),
-          content: z.string().optional(),
+          texts: z.array(z.string()).optional(),
         }),
       ),
       next: position.nullable(),

@@ -1,4 +1,4 @@
-// The part of the table in operations.ts through which a traffic (`keepSending`) gets its audit and its diagnoses.
+// The part of the table in operations.ts through which a traffic (`keepSending`) gets its audit and its diagnoses, and follows a scenario.
 import * as z from "zod";
 import { input } from "../../../base/schema-builders.ts";
 import { schemaOf } from "../../../faults/table.ts";
@@ -10,6 +10,17 @@ const nothing = input({});
 const sinkTopic = topic
   .optional()
   .describe("The topic in which the traffic counts, unless its sink is a function");
+const traffic = {
+  topic,
+  sinkTopic,
+  startMs: z.number().describe("When the traffic began, from begin-traffic"),
+  ids: z.array(z.string()).optional().describe("Its acknowledged ids, in their order"),
+};
+const lack = z.object({
+  timeMs: z.number(),
+  ids: z.array(z.string()),
+  killedOn: z.array(z.string()).optional(),
+});
 const countedSend = z.object({
   id: z.string(),
   timeMs: z.number(),
@@ -32,24 +43,22 @@ export const TRAFFIC_OPERATIONS = {
     kind: "mutation",
     summary: "Tell later audits that a traffic has counted its records in its topic or its sink",
     input: input({
-      topic,
-      sinkTopic,
-      earlyCommitCount: count.describe(
-        "The records that were committed while the sink lacked them",
-      ),
+      ...traffic,
+      lacks: z
+        .array(lack)
+        .optional()
+        .describe("The ids that were committed while the sink lacked them"),
     }),
     output: nothing,
     arguments: ["topic"],
-    example: { topic: "orders", earlyCommitCount: 0 },
+    example: { topic: "orders", startMs: 0 },
   },
   auditTraffic: {
     group: "Topics and groups",
     kind: "query",
-    summary: "Audit what has happened to a traffic's topic and its sink since it began",
+    summary: "Audit what has happened to the topics with a traffic's ids since it began",
     input: input({
-      topic,
-      sinkTopic,
-      startMs: z.number().describe("When the traffic began, from begin-traffic"),
+      ...traffic,
       sends: z
         .array(countedSend)
         .optional()
@@ -61,6 +70,38 @@ export const TRAFFIC_OPERATIONS = {
     output: auditReport,
     arguments: ["topic"],
     example: { topic: "orders", startMs: 0 },
+  },
+  keepDown: {
+    group: "Scenarios",
+    kind: "query",
+    summary:
+      "Wait until a scenario with waitsForCaller keeps a node down, and keep it so for the scenario's timeout",
+    input: input({
+      id: z.int().describe("The id from start-scenario"),
+      isDone: z.boolean().optional().describe("Let the node return"),
+    }),
+    output: z.object({
+      led: z
+        .array(z.string())
+        .nullable()
+        .describe("The partitions that it has led, or null if no node is kept down"),
+    }),
+    arguments: ["id"],
+    example: { id: 1 },
+  },
+  waitForDisconnect: {
+    group: "Scenarios",
+    kind: "query",
+    summary:
+      "Wait until the connection that a crash scenario has named is closed, or until the timeout",
+    input: input({
+      node: z.int().describe("The node's id"),
+      clientPort: z.int().describe("The client's port"),
+      ...wait,
+    }),
+    output: z.object({ isClosed: z.boolean() }),
+    arguments: ["node", "clientPort"],
+    example: { node: 1, clientPort: 50_000, timeoutMs: 500 },
   },
   diagnoseWrites: {
     group: "Topics and groups",

@@ -1,9 +1,8 @@
 import type { AuditOptions } from "../../../audit/checks/results/types.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
-import { type ScenarioName, isCrashScenario } from "../../../faults/scenarios/table.ts";
+import type { ScenarioName } from "../../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../../faults/model/faults.ts";
 import { ignore } from "../../../base/ignore.ts";
-import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../../client/errors.ts";
@@ -35,6 +34,8 @@ import { type PartitionAnd, withPartition } from "./default-partition.ts";
 import type { Connection } from "./connection.ts";
 import { Fault } from "./fault.ts";
 import { ClusterNode } from "./node.ts";
+import { playScenario } from "./scenario-play.ts";
+import type { SinkWatch } from "./sink-watch.ts";
 import { type SendFunction, Traffic, type TrafficOptions } from "./traffic.ts";
 import type { TrafficCluster } from "./traffic-topic.ts";
 
@@ -88,7 +89,8 @@ export class Cluster {
   readonly #credentials: Credentials;
   /** The request faults and disk faults that were injected through this object. Other tests may share the cluster. */
   readonly #faults: Fault[] = [];
-  #crashCount = 0;
+  /** The sinks of the running traffics that consumers write. */
+  readonly #watches = new Set<SinkWatch>();
   #closing: Promise<void> | null = null;
 
   private constructor(connection: Connection, credentials: Credentials) {
@@ -292,17 +294,13 @@ export class Cluster {
         this.#connection.call("readIds", { topic: name, ...from, ...wait }),
       readGroups: async (name) =>
         (await this.#connection.call("readGroups", { topic: name })).groups,
-      countCrashes: () => this.#crashCount,
+      watches: this.#watches,
       audits: {
         begin: () => this.#connection.call("beginTraffic", {}),
         record: (traffic) => this.#connection.call("recordTraffic", traffic),
         run: (traffic) => this.#connection.call("auditTraffic", traffic),
         diagnoseFetches: async (name, durationMs) =>
           (await this.#connection.call("diagnoseFetches", { topic: name, durationMs })).sentences,
-        listTopics: async () => {
-          const names = (await this.status()).partitions.map((each) => each.topic);
-          return [...new Set(names)].filter((name) => !isInternalTopic(name));
-        },
       },
       partitionsOf: (name) => this.#partitionsOf(name),
       diagnose: (name, { durationMs }) =>
@@ -503,19 +501,7 @@ export class Cluster {
   }
 
   async #play(name: ScenarioName, options: ScenarioOptions): Promise<ScenarioResult> {
-    const { crash, ...aim } = checked(options);
-    const isCrash = isCrashScenario(name);
-    if (isCrash && typeof crash !== "function") {
-      throw new ClusterError(
-        "INVALID_ARGUMENT",
-        `scenario: ${name} needs the option crash, a function that kills and restarts the application`,
-      );
-    }
-    const result = await this.#connection.call("scenario", { ...aim, name });
-    if (!isCrash || !result.metTraffic) return result;
-    await crash?.();
-    this.#crashCount += 1;
-    return { ...result, steps: [...result.steps, "The application crashed."] };
+    return await playScenario(this.#connection, name, checked(options), [...this.#watches]);
   }
 
   /** Ends all scenarios before their next fault, and resolves when the one in progress has restored the cluster. */

@@ -1,22 +1,23 @@
-import type { TrafficCount } from "../../../audit/checks/results/types.ts";
+import type { JudgedIds, TrafficCount } from "../../../audit/checks/results/types.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
 import { ignore } from "../../../base/ignore.ts";
 import type { Position } from "../../../client/topic-read.ts";
-import { sleep } from "../../../client/wait.ts";
+import type { RecordedLack } from "../../../timeline/source.ts";
 import type { WaitOptions } from "../api/types.ts";
 import { compare, type Comparison, type Sends, tallyOf } from "./comparison.ts";
-import { ConsumerWatch } from "./consumer-watch.ts";
-import { EarlyCommits } from "./early-commits.ts";
 import type { IdTally } from "./id-tally.ts";
-import { RowCount } from "./row-count.ts";
+import { SinkRows } from "./sink-rows.ts";
 import { type Outcome, SINK_TIMEOUT_MS, type SinkWait, waitForSink } from "./sink-wait.ts";
+import { SinkWatch } from "./sink-watch.ts";
 import { functionSink, type Sink, type SinkFunction, topicSink } from "./sinks.ts";
 import type { TrafficCluster, TrafficTopic } from "./traffic-topic.ts";
 
 /** The options of a comparison: its timeout, whether it waits to rule out duplicates, and a callback for use during the wait. */
 export interface CompareOptions
-  extends WaitOptions, Pick<SinkWait, "checksDuplicates" | "onCheck"> {}
-
-const GROUPS_INTERVAL_MS = 500;
+  extends WaitOptions, Pick<SinkWait, "checksDuplicates" | "onCheck"> {
+  /** Asks the audit about the ids. Resolves with undefined if the cluster has none. */
+  readonly judge: () => Promise<JudgedIds | undefined>;
+}
 
 /** Follows the ids of a traffic to its sink, which by default is its topic, and compares them with the sends. */
 export class Comparer {
@@ -24,11 +25,10 @@ export class Comparer {
   readonly #topic: TrafficTopic;
   readonly #sinkOption: string | SinkFunction | undefined;
   readonly #sink: Sink;
-  /** Null unless consumers write the sink. */
-  readonly #watch: ConsumerWatch | null;
+  /** Both are null unless consumers write the sink. */
+  readonly watch: SinkWatch | null;
+  readonly rows: SinkRows | null;
   readonly #sends: Sends;
-  /** Whether the groups are still polled. That lasts until the first `stop` ends, because a consumer may join during it. */
-  isWatching = true;
   #hasWarned = false;
 
   constructor(
@@ -43,9 +43,10 @@ export class Comparer {
     this.#topic = topic;
     this.#sinkOption = sink;
     this.#sink = this.#sinkOf(sink ?? name);
-    this.#watch = isOwnTopic ? null : new ConsumerWatch(name, () => cluster.readGroups(name));
-    const isKnown = isOwnTopic || sends.recordsPerSend !== undefined;
-    this.#sends = isKnown ? sends : { ...sends, rowCount: new RowCount() };
+    this.#sends = sends;
+    const places = { input: this.#sinkOf(name), sink: this.#sink };
+    this.watch = isOwnTopic ? null : new SinkWatch(cluster, name, sends, places);
+    this.rows = isOwnTopic ? null : new SinkRows(this.#sink, sends);
   }
 
   /** The traffic's topic, and the one in which it counts unless its sink is a function. */
@@ -53,14 +54,6 @@ export class Comparer {
     const { name: topic } = this.#topic;
     const sink = this.#sinkOption ?? topic;
     return { topic, sinkTopic: typeof sink === "string" ? sink : undefined };
-  }
-
-  async watchConsumers(): Promise<void> {
-    while (this.#watch !== null && this.isWatching && !this.#cluster.closed.aborted) {
-      // `stop` reads the groups again, and reports the errors.
-      await this.#watch.update().catch(ignore);
-      await sleep(GROUPS_INTERVAL_MS, this.#cluster.closed);
-    }
   }
 
   get sinkName(): string {
@@ -73,7 +66,7 @@ export class Comparer {
     timeOf: (id: string) => number,
     options: WaitOptions,
   ): Promise<TrafficCount["sends"][number][]> {
-    const inTopic = this.#watch && (await this.#readTopic(options));
+    const inTopic = this.watch && (await this.#readTopic(options));
     const lostIds = new Set(lost);
     const duplicates = new Set(duplicated);
     const ids = new Set(this.#sends.acknowledged).union(duplicates).difference(new Set(waiting));
@@ -95,39 +88,23 @@ export class Comparer {
     return (await tallyOf(this.#sinkOf(this.#topic.name), this.#sends, options)).tally;
   }
 
-  /** Whether another topic has the traffic's ids and a consumer group. The first stage of such a pipeline rightly commits early. */
-  async #isPipeline(topics: readonly string[], options: WaitOptions): Promise<boolean> {
-    for (const topic of topics) {
-      if (topic === this.#topic.name || topic === this.#sinkOption) continue;
-      if ((await this.#cluster.readGroups(topic)).length === 0) continue;
-      if ((await tallyOf(this.#sinkOf(topic), this.#sends, options)).tally.ranges.size > 0)
-        return true;
-    }
-    return false;
+  /** Returns the ids that were committed before the sink had them. `timeOf` converts a time to the cluster's clock. */
+  async lacksOf(
+    { lost, waiting = [] }: Outcome,
+    timeOf: (timeMs: number) => number,
+    options: WaitOptions,
+  ): Promise<RecordedLack[]> {
+    const absent = new Set([...lost, ...waiting]);
+    return (await this.watch?.early.report(() => this.#readTopic(options), absent, timeOf)) ?? [];
   }
 
-  /** Compares, and tells the cluster's audits what was counted. `isKilled` is whether the test has killed the consumer. */
-  async compare(options: CompareOptions, isKilled: boolean): Promise<Outcome> {
-    const { timeoutMs } = options;
-    const { audits } = this.#cluster;
-    const early =
-      audits && this.#watch && !isKilled
-        ? new EarlyCommits(this.#watch, () => this.#readTopic({ timeoutMs }))
-        : null;
-    const comparison = await this.#compare(options, early);
-    if (audits === undefined) return comparison;
-    const count = early?.ids.size ?? 0;
-    const isExempt =
-      count > 0 && (await this.#isPipeline(await audits.listTopics(), { timeoutMs }));
-    await audits.record({ ...this.topics, earlyCommitCount: isExempt ? 0 : count });
-    return comparison;
-  }
-
-  async #compare(
-    { checksDuplicates, onCheck, ...options }: CompareOptions,
-    early: EarlyCommits | null,
-  ): Promise<Outcome> {
-    const watch = this.#watch;
+  async compare({
+    checksDuplicates,
+    onCheck,
+    judge,
+    ...options
+  }: CompareOptions): Promise<Outcome> {
+    const { watch, rows } = this;
     const isNew = (position: Position): boolean => watch !== null || this.#topic.isNew(position);
     if (this.#sinkOption === undefined) {
       const comparison = await compare(this.#sink, this.#sends, options, isNew);
@@ -135,14 +112,29 @@ export class Comparer {
       return comparison;
     }
     const { timeoutMs = SINK_TIMEOUT_MS } = options;
-    return waitForSink({
+    const outcome = await waitForSink({
       sinkName: this.#sink.name,
       acknowledged: this.#sends.acknowledged,
       compare: (isFinal) =>
-        compare(this.#sink, this.#sends, { timeoutMs }, (position) => isFinal && isNew(position)),
-      onReading: async (lacking, startMs) => early?.add(lacking, startMs),
-      readProgress: watch && (async () => watch.progressIn(await this.#readTopic({ timeoutMs }))),
-      onCheck,
+        compare(
+          this.#sink,
+          this.#sends,
+          { timeoutMs },
+          (position) => isFinal && isNew(position),
+          rows ? (tally) => rows.learnCount(tally, isFinal, judge) : undefined,
+        ),
+      // An output may take a moment to become visible.
+      onReading: (lacking, startMs) =>
+        watch?.early.add(lacking, {
+          startMs,
+          committed: watch.consumers.committedBy(startMs - TIMES.outputVisibilityMs),
+        }),
+      readProgress:
+        watch && (async () => watch.consumers.progressIn(await this.#readTopic({ timeoutMs }))),
+      onCheck(soFar) {
+        rows?.checkEven(soFar.lost);
+        return onCheck(soFar);
+      },
       diagnose: async (durationMs) =>
         (await this.#cluster.audits?.diagnoseFetches(this.#topic.name, durationMs).catch(ignore)) ??
         [],
@@ -150,6 +142,8 @@ export class Comparer {
       timeoutMs: options.timeoutMs,
       closed: this.#cluster.closed,
     });
+    rows?.checkEven(outcome.lost);
+    return outcome;
   }
 
   /** This is no error, because a power loss can really take the end of a log, or all of it. */

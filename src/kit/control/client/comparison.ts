@@ -4,7 +4,6 @@ import type { IdRecord, Position } from "../../../client/topic-read.ts";
 import type { WaitOptions } from "../api/types.ts";
 import { checkCount } from "./arguments.ts";
 import { distinctOf, IdTally } from "./id-tally.ts";
-import type { RowCount } from "./row-count.ts";
 import type { Sink } from "./sinks.ts";
 
 /** The sends of a traffic that has stopped. */
@@ -12,10 +11,8 @@ export interface Sends {
   /** The ids of all sends, numbered from 0. */
   readonly indexes: ReadonlyMap<string, number>;
   readonly acknowledged: readonly string[];
-  /** Without this and `rowCount`, the sink must not have an id in records that differ. */
+  /** Without this, the sink must not have an id in records that differ. */
   readonly recordsPerSend: number | ((id: string) => number) | undefined;
-  /** Set in place of `recordsPerSend` if consumers write the sink. */
-  readonly rowCount?: RowCount;
 }
 
 export interface Comparison {
@@ -42,14 +39,18 @@ export async function tallyOf(
   return { tally, withoutId };
 }
 
-/** Reads a sink once, and compares. Rejects if it cannot be read, if the ids cannot be seen, or if a loss could go unnoticed. */
+/**
+ * Reads a sink once, and compares. Rejects if it cannot be read, if the ids cannot be seen, or if a loss could go unnoticed.
+ * `learn` stands in for `recordsPerSend`.
+ */
 export async function compare(
   sink: Sink,
   sends: Sends,
   options: WaitOptions,
   isNew?: (position: Position) => boolean,
+  learn?: (tally: IdTally) => Promise<number>,
 ): Promise<Comparison> {
-  const { indexes, acknowledged, rowCount } = sends;
+  const { indexes, acknowledged } = sends;
   const { tally, withoutId } = await tallyOf(sink, sends, options, isNew);
   if (tally.ranges.size === 0 && withoutId !== null) {
     throw new ClusterError(
@@ -59,7 +60,7 @@ export async function compare(
         "record's key, its value or a header, or in a column that the sink returns. It must not be hashed or encoded.",
     );
   }
-  const recordsPerSend = sends.recordsPerSend ?? (await learnedCountOf(sink, tally, sends));
+  const recordsPerSend = sends.recordsPerSend ?? (await learn?.(tally));
   const incomplete = new Set<string>();
   const duplicated: string[] = [];
   for (const id of indexes.keys()) {
@@ -69,33 +70,14 @@ export async function compare(
     if (recordsPerSend === undefined && distinct.length > 1)
       throw await recordsDiffer(sink, id, distinct);
     const expectedCount = copies.length === 0 ? 1 : expectedCountOf(id, recordsPerSend);
-    if (distinct.length < (rowCount?.requiredCount ?? expectedCount)) incomplete.add(id);
+    if (distinct.length < expectedCount) incomplete.add(id);
     if (copies.length > Math.min(distinct.length, expectedCount)) duplicated.push(id);
   }
   const lost = acknowledged.filter((id) => incomplete.has(id));
   return { lost, partial: new Set(lost.filter((id) => tally.copiesOf(id).length > 0)), duplicated };
 }
 
-/** Returns the number of rows beyond which an id is duplicated, if it is to be learned. Rejects if it varies. */
-async function learnedCountOf(
-  sink: Sink,
-  tally: IdTally,
-  { acknowledged, rowCount }: Sends,
-): Promise<number | undefined> {
-  if (rowCount === undefined) return undefined;
-  const ids = acknowledged.filter((id) => tally.copiesOf(id).length > 0);
-  const { minCount = 1, maxCount = 1 } = (await rowCount.learn(sink, tally, ids)) ?? {};
-  // While an id has no row at all, the sink is still filling, or has a loss whatever the number is.
-  if (minCount === maxCount || ids.length < acknowledged.length) return maxCount;
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    `The loss of a row could go unnoticed, because some ids have ${maxCount} different rows in ${sink.name} and others only ${minCount}. ` +
-      `Pass recordsPerSend to keepSending(): the number of rows that each id must have, such as ${maxCount}, or a function of the id. ` +
-      "Pass 1 only if the rows of an id are attempts to write the same row.",
-  );
-}
-
-function expectedCountOf(id: string, recordsPerSend: Sends["recordsPerSend"] = 1): number {
+export function expectedCountOf(id: string, recordsPerSend: Sends["recordsPerSend"] = 1): number {
   if (typeof recordsPerSend !== "function") return recordsPerSend;
   const count = recordsPerSend(id);
   checkCount(`keepSending: the result of recordsPerSend("${id}")`, count, 1);

@@ -56,18 +56,22 @@ export class ConsumerWatch {
     return views;
   }
 
-  /** Returns the offset that all groups are known to have committed by a time, by partition. Any of them may write the sink. */
-  committedBy(timeMs: number): Map<number, number> {
+  /**
+   * Returns the offset of a partition that all groups are known to have committed by a time. Any of them may write the sink, so
+   * the function also counts those that join later.
+   */
+  committedBy(timeMs: number): (partition: number) => number {
     const { views = [] } = this.#readings.findLast((each) => each.timeMs <= timeMs) ?? {};
-    const ofGroups = this.groups.map((group) =>
-      offsetsIn(views.filter((each) => each.group === group)),
+    const offsets = new Map(
+      Array.from(
+        Map.groupBy(views, ({ group }) => group),
+        ([group, own]) => [group, offsetsIn(own)],
+      ),
     );
-    return new Map(
-      Array.from(ofGroups[0]?.keys() ?? [], (partition) => [
-        partition,
-        Math.min(...ofGroups.map((offsets) => offsets.get(partition) ?? 0)),
-      ]),
-    );
+    return (partition) =>
+      this.#commits.size === 0
+        ? 0
+        : Math.min(...this.groups.map((group) => offsets.get(group)?.get(partition) ?? 0));
   }
 
   async progressIn(inTopic: IdTally): Promise<Progress> {

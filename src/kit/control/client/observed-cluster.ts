@@ -71,7 +71,6 @@ export class ObservedCluster {
     const cluster: TrafficCluster = {
       closed: this.#observer.closed,
       faults: [],
-      countCrashes: () => 0,
       readIds: (name, from, { timeoutMs }) => this.#observer.readIds(name, from, timeoutMs),
       readGroups: (name) => this.#observer.readGroups(name),
       partitionsOf: (name) => this.#observer.partitionsOf(name),

@@ -15,7 +15,7 @@ export interface SinkWait {
    */
   readonly compare: (isFinal: boolean) => Promise<Comparison>;
   /** Gets the ids that each reading has lacked, and a time just before it. */
-  readonly onReading: (lacking: readonly string[], startMs: number) => Promise<void>;
+  readonly onReading: (lacking: readonly string[], startMs: number) => void;
   /** Is called every few seconds with the likely losses as `lost`. The wait ends if it resolves with true. */
   readonly onCheck: (soFar: Outcome) => Promise<boolean>;
   /** Null if the sink is the topic itself, so that no consumer writes it. */
@@ -150,7 +150,7 @@ async function outcomeOf(
   { startMs, isDue }: { readonly startMs: number; readonly isDue: boolean },
 ): Promise<Outcome | null> {
   const { wait, progress } = round;
-  await wait.onReading(result.lost, startMs);
+  wait.onReading(result.lost, startMs);
   if (result.lost.length === 0 && areDuplicatesKnown(result, round)) return result;
   const withLost = (ids: readonly string[]) => {
     const lost = new Set(ids);

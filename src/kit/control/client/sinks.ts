@@ -12,18 +12,19 @@ import type { WaitOptions } from "../api/types.ts";
  */
 export type SinkFunction = () => Iterable<unknown> | PromiseLike<Iterable<unknown>>;
 
+/** `withTexts` asks for `IdRecord.texts`. */
+type ReadOptions = WaitOptions & { readonly withTexts?: boolean };
+
 /** Reads the page of a topic that begins at `from`. */
-export type ReadIds = (topic: string, from: Position, options: WaitOptions) => Promise<IdPage>;
+export type ReadIds = (topic: string, from: Position, options: ReadOptions) => Promise<IdPage>;
 
 export interface Sink {
   /** For example "topic orders". */
   readonly name: string;
   /** Visits all records or rows. Rejects with ClusterError. */
-  readonly read: (visit: (record: IdRecord) => void, options: WaitOptions) => Promise<void>;
+  readonly read: (visit: (record: IdRecord) => void, options: ReadOptions) => Promise<void>;
   /** Names a record or row of the last reading, and shows its start. */
   readonly describe: (position: Position) => Promise<string>;
-  /** Returns the whole text of such a record or row, or undefined if it is too large or gone. */
-  readonly contentOf: (position: Position) => Promise<string | undefined>;
 }
 
 const MIN_READ_MS = 1_000;
@@ -42,8 +43,6 @@ export function topicSink(readIds: ReadIds, topic: string): Sink {
       const { records } = await readIds(topic, { partition, offset }, {});
       return `offset ${offset} of partition ${partition}: ${records[0]?.text ?? "removed since"}`;
     },
-    contentOf: async ({ partition, offset }) =>
-      (await readIds(topic, { partition, offset }, {})).records[0]?.content,
   };
 }
 
@@ -51,7 +50,7 @@ export function functionSink(readRows: SinkFunction, closed: AbortSignal): Sink 
   let rows: readonly Buffer[] = [];
   return {
     name: "the sink",
-    async read(visit, { timeoutMs = 0 }) {
+    async read(visit, { timeoutMs = 0, withTexts }) {
       const limitMs = Math.max(timeoutMs, MIN_READ_MS);
       const settled = new AbortController();
       const limit = sleep(limitMs, AbortSignal.any([closed, settled.signal]));
@@ -60,11 +59,16 @@ export function functionSink(readRows: SinkFunction, closed: AbortSignal): Sink 
       if (read === undefined)
         throw new ClusterError("TIMEOUT", `The sink function has not settled in ${limitMs} ms.`);
       rows = read;
-      rows.forEach((row, offset) => visit({ partition: 0, offset, ...findIds([row]) }));
+      for (const [offset, row] of read.entries())
+        visit({
+          partition: 0,
+          offset,
+          ...findIds([row]),
+          texts: withTexts ? [textOf(row)] : undefined,
+        });
     },
     describe: ({ offset }) =>
       Promise.resolve(inspect(rows[offset]?.toString(), { maxStringLength: 200 })),
-    contentOf: ({ offset }) => Promise.resolve(rows[offset]?.toString()),
   };
 }
 
@@ -79,6 +83,12 @@ async function rowsOf(readRows: SinkFunction): Promise<Buffer[]> {
     const message = `The sink function has failed, so nothing was compared. ${messageOf(cause)}`;
     throw new ClusterError("INVALID_STATE", message, { cause });
   }
+}
+
+/** A row that is a string may be JSON itself. */
+function textOf(row: Buffer): string {
+  const value: unknown = JSON.parse(row.toString());
+  return typeof value === "string" ? value : row.toString();
 }
 
 function bytesOf(row: unknown): Buffer {

@@ -1,32 +1,26 @@
 import { SystemClock } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { TopicGroup } from "../../../client/groups.ts";
 import type { Position } from "../../../client/topic-read.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
 import type { InputOf, OutputOf } from "../api/operations.ts";
 import type { Fault } from "./fault.ts";
+import type { WatchedCluster } from "./sink-watch.ts";
 import type { ReadIds } from "./sinks.ts";
 
 /** The calls that a traffic makes to its cluster. */
-export interface TrafficCluster {
-  /** Aborts when the cluster closes. */
-  readonly closed: AbortSignal;
+export interface TrafficCluster extends WatchedCluster {
   /** Makes a cheap call. Without one, a connection over HTTP would not notice that the cluster has closed. */
   readonly ping?: () => void;
   /** The request faults and disk faults that the test has injected, oldest first. The list grows. */
   readonly faults: readonly Pick<Fault, "id" | "info">[];
   readonly readIds: ReadIds;
-  readonly readGroups: (topic: string) => Promise<readonly TopicGroup[]>;
-  /** The number of times that the test has killed its application, through the option `crash` of a scenario. */
-  readonly countCrashes: () => number;
   /** Absent if the brokers keep no ledger that can be read. */
   readonly audits?: {
     readonly begin: () => Promise<OutputOf<"beginTraffic">>;
     readonly record: (traffic: InputOf<"recordTraffic">) => Promise<unknown>;
     readonly run: (traffic: InputOf<"auditTraffic">) => Promise<AuditReport>;
     readonly diagnoseFetches: (topic: string, durationMs: number) => Promise<readonly string[]>;
-    readonly listTopics: () => Promise<readonly string[]>;
   };
   /** Returns the topic's partitions in order, none if it is unknown, or null if no broker can tell. It waits for no election. */
   readonly partitionsOf: (topic: string) => Promise<readonly PartitionState[] | null>;

@@ -36,7 +36,7 @@ export interface TrafficOptions {
    *
    * Without this option, a send writes one record, and {@link Traffic.stop} rejects if the topic has an id in records that differ.
    * With a consumer's `sink`, it is the number of rows there, and further rows are duplicates even if they differ. The default
-   * is then the number that the first ids have, and {@link Traffic.stop} rejects if that varies.
+   * is then the number of the ids that were delivered once and met no failed write, and {@link Traffic.stop} rejects if that varies.
    */
   readonly recordsPerSend?: number | ((id: string) => number) | undefined;
   /**
@@ -66,7 +66,7 @@ export interface TrafficEvidence extends TrafficResult, Outcome {
   readonly sinkName: string;
   /** Whether the wait for the sink has ended early, because the audit had failed. */
   readonly isCutShort: boolean;
-  /** The audit of its topic and its sink since it began. Null if the cluster has no audit, or it has failed after a loss. */
+  /** The audit of the topics with its ids since it began. Null if the cluster has no audit, or it has failed after a loss. */
   readonly audit: AuditReport | null;
 }
 
@@ -86,7 +86,6 @@ export class Traffic {
   /** The cluster's time before the first send, and the faults that were in force then. Undefined without an audit. */
   readonly #beginning: Promise<OutputOf<"beginTraffic">> | undefined;
   readonly #createdMs = clock.nowMs();
-  readonly #earlierCrashCount: number;
   /** The number of the cluster's faults that were injected before this traffic. */
   readonly #earlierFaultCount: number;
   /** The faults that were injected until this traffic stopped. Null until then. */
@@ -117,13 +116,12 @@ export class Traffic {
     sender.throwIfMisused();
     this.#cluster = cluster;
     this.#earlierFaultCount = cluster.faults.length;
-    this.#earlierCrashCount = cluster.countCrashes();
     this.#topic = new TrafficTopic(cluster, topic);
     const sends = { indexes: sender.indexes, acknowledged: sender.acknowledged, recordsPerSend };
     this.#comparer = new Comparer(cluster, this.#topic, sends, options.sink);
     // Each traffic listens to the signal while it waits.
     setMaxListeners(0, cluster.closed);
-    void this.#comparer.watchConsumers();
+    void this.#comparer.watch?.begin();
     if (cluster.ping !== undefined) sender.everySecond(cluster.ping);
     this.#beginning = cluster.audits?.begin();
     // `stop` reports an error of the beginning.
@@ -170,7 +168,8 @@ export class Traffic {
     try {
       const faults = await this.#stopSending(options);
       const [risk] = findFaultsWithoutHit(await Promise.all(faults.map((fault) => fault.info())));
-      if (risk !== undefined) throw new ClusterError("INVALID_STATE", explainRisk(risk));
+      const words = risk && explainRisk(risk);
+      if (words) throw new ClusterError("INVALID_STATE", `${words.reason} ${words.remedy}`);
       const { onCheck } = new LikelyLoss(this.#comparer.sinkName);
       const result = await this.#compare({ ...options, checksDuplicates: true, onCheck });
       const { acknowledged, failed, lost, duplicated, stall } = result;
@@ -178,14 +177,14 @@ export class Traffic {
       const loss = `${lost.length} of ${acknowledged.length} acknowledged ids are lost, such as "${lost[0]}". `;
       throw new ClusterError("TIMEOUT", (lost.length > 0 ? loss : "") + stall);
     } finally {
-      this.#comparer.isWatching = false;
+      this.#comparer.watch?.end();
     }
   }
 
   /** Stops sending at the end of an `await using` block. It waits for no send, and compares nothing. */
   [Symbol.asyncDispose](): Promise<void> {
-    this.#sender.isStopped = true;
-    this.#comparer.isWatching = false;
+    this.#endSends();
+    this.#comparer.watch?.end();
     return Promise.resolve();
   }
 
@@ -199,17 +198,15 @@ export class Traffic {
   ): Promise<TrafficEvidence> {
     try {
       const faultIds = (await this.#stopSending(options)).map(({ id }) => id);
-      const { sinkName, topics } = this.#comparer;
-      const { startMs = 0 } = (await this.#beginning) ?? {};
+      const { sinkName, rows } = this.#comparer;
+      const { traffic, toClusterTime } = await this.#describe();
       const { indexes, settledMs } = this.#sender;
-      const timeOf = (id: string): number =>
-        startMs + (settledMs[indexes.get(id) ?? 0] ?? 0) - this.#createdMs;
+      const timeOf = (id: string): number => toClusterTime(settledMs[indexes.get(id) ?? 0] ?? 0);
       const isHarmed = ({ lost, duplicated }: Outcome): boolean =>
         lost.length > 0 || (checksDuplicates && duplicated.length > 0);
       const auditOf = async (outcome: Outcome): Promise<AuditReport | undefined> =>
         this.#cluster.audits?.run({
-          ...topics,
-          startMs,
+          ...traffic,
           faultIds,
           allow,
           ...(isHarmed(outcome) && {
@@ -224,16 +221,19 @@ export class Traffic {
         (await auditOf(result).catch((error: unknown) => {
           if (!isHarmed(result) && result.stall === undefined) throw error;
         }));
+      const isComplete = result.lost.length === 0 && result.stall === undefined;
+      if (isComplete && audit?.trafficIds && audit.verdict !== "failed")
+        await rows?.check(audit.trafficIds, options);
       return { ...result, sinkName, isCutShort: likely.failedAudit !== null, audit: audit ?? null };
     } finally {
-      this.#comparer.isWatching = false;
+      this.#comparer.watch?.end();
     }
   }
 
   /** Waits for the sends in flight, and resolves with the test's faults that were in force during the traffic. */
   async #stopSending(options: WaitOptions): Promise<TrafficCluster["faults"]> {
     const sender = this.#sender;
-    sender.isStopped = true;
+    this.#endSends();
     const faults = (this.#faults ??= [...this.#cluster.faults]);
     const topic = this.#topic.name;
     await this.#deadlineOf("stop", options).until(`the last sends to topic ${topic}`, () => {
@@ -251,11 +251,33 @@ export class Traffic {
     );
   }
 
-  async #compare(options: CompareOptions): Promise<TrafficResult & Outcome> {
+  /** Compares, and tells the cluster's audits what was counted. */
+  async #compare(options: Omit<CompareOptions, "judge">): Promise<TrafficResult & Outcome> {
     const { acknowledged, failed } = this.#sender;
-    const isKilled = this.#cluster.countCrashes() > this.#earlierCrashCount;
-    const comparison = await this.#comparer.compare(options, isKilled);
-    return { acknowledged: [...acknowledged], failed: [...failed], ...comparison };
+    const { audits } = this.#cluster;
+    const { timeoutMs } = options;
+    const { traffic, toClusterTime } = await this.#describe();
+    const judge = async () => (await audits?.run({ ...traffic, timeoutMs }))?.trafficIds;
+    const outcome = await this.#comparer.compare({ ...options, judge });
+    await audits?.record({
+      ...traffic,
+      lacks: await this.#comparer.lacksOf(outcome, toClusterTime, { timeoutMs }),
+    });
+    return { acknowledged: [...acknowledged], failed: [...failed], ...outcome };
+  }
+
+  /** Returns the traffic as the audits know it, and the conversion of a time to their clock. */
+  async #describe() {
+    const { startMs = 0 } = (await this.#beginning) ?? {};
+    return {
+      traffic: { ...this.#comparer.topics, startMs, ids: this.#sender.acknowledged },
+      toClusterTime: (timeMs: number): number => startMs + timeMs - this.#createdMs,
+    };
+  }
+
+  #endSends(): void {
+    this.#sender.isStopped = true;
+    this.#comparer.watch?.endSends();
   }
 
   async #waitFor(

@@ -12,7 +12,7 @@ import {
 } from "./http.ts";
 import { openApiDocument } from "./openapi.ts";
 
-/** The max size of a request for the audit of a traffic, which has about 150 bytes for each send. */
+/** The max size of a request that describes a traffic, which has up to 200 bytes for each send. */
 const MAX_TRAFFIC_BYTES = 32 * 1024 * 1024;
 
 /** Serves `operations` over HTTP (docs/reference/control-api.md). Rejects with START_FAILED if the address cannot be bound. */
@@ -33,7 +33,7 @@ function addRoutes(app: FastifyInstance, operations: Operations): void {
     app.route({
       method: allowsGet ? ["GET", "POST"] : "POST",
       url: pathOf(name),
-      ...(name === "auditTraffic" && { bodyLimit: MAX_TRAFFIC_BYTES }),
+      ...(["auditTraffic", "recordTraffic"].includes(name) && { bodyLimit: MAX_TRAFFIC_BYTES }),
       handler: (request) => invoke(operations, name, inputOf(request)),
     });
   }

@@ -1,7 +1,7 @@
 import { flushLimitOf } from "../../../base/flush-config.ts";
 import { describeFlushScheduler } from "../../../client/live-topic.ts";
 import type { SendRequest } from "../../../client/send-request.ts";
-import type { TopicDurability } from "../../../intercept/ledger/metadata-changes.ts";
+import { retentionOf, type TopicDurability } from "../../../intercept/ledger/metadata-changes.ts";
 import { APIS } from "../../../protocol/apis.ts";
 
 /** Kafka's `ConfigResource.Type.TOPIC`. */
@@ -12,6 +12,8 @@ const KEYS = [
   "flush.messages",
   "flush.ms",
   "cleanup.policy",
+  "retention.ms",
+  "message.timestamp.type",
 ] as const;
 
 /** Reads the configs of topics from the broker `nodeId`. The result lacks a topic if the broker withholds any of its values. */
@@ -30,13 +32,15 @@ export async function describeDurability(
   for (const { errorCode, resourceName, configs } of results) {
     const values = KEYS.map((key) => configs.find(({ name }) => name === key)?.value ?? null);
     if (errorCode !== 0 || values.includes(null)) continue;
-    const [minInsyncReplicas, isUnclean, flushMessages, flushMs, cleanupPolicy] = values;
+    const [minInsyncReplicas, isUnclean, flushMessages, flushMs, cleanupPolicy, retentionMs, type] =
+      values;
     found.set(resourceName, {
       minInsyncReplicas: Number(minInsyncReplicas),
       isUncleanElectionEnabled: isUnclean === "true",
       flushMessages: flushLimitOf(flushMessages),
       flushMs: flushLimitOf(flushMs),
       isCompacted: cleanupPolicy?.includes("compact") === true,
+      ...retentionOf(Number(retentionMs), String(cleanupPolicy), String(type)),
     });
   }
   const timed = [...found].filter(([, { flushMs }]) => flushMs !== null);

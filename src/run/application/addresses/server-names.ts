@@ -5,10 +5,21 @@ import { parseLocation, schemeAt } from "./location.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/** Resolves with the value of `--dependency` for a server: a variable with its address, or else `NAME=ADDRESS`. */
-export async function dependencyOf(server: Address, env: Variables): Promise<string> {
-  const [name] = await variablesNaming(server, env);
-  return name ?? `${nameOf(server)}=${addressText(server)}`;
+/**
+ * Resolves with the value of `--dependency` for a server, which is a variable with its address or else `NAME=ADDRESS`, and with
+ * the variables and the subjects in `allow` that lead to it.
+ */
+export async function namesOf(server: Address, env: Variables, allow: readonly string[]) {
+  const hosts = allow.flatMap((entry) => {
+    const [, subject, port] = /^server-without-fault:(.+?(:\d+)?)$/.exec(entry) ?? [];
+    return subject === undefined ? [] : [[subject, port ? subject : `${subject}:${server.port}`]];
+  });
+  const aliases = await variablesNaming(server, {
+    ...Object.fromEntries(hosts),
+    ...env,
+  } as Variables);
+  const variable = aliases.find((name) => name in env);
+  return { dependency: variable ?? `${nameOf(server)}=${addressText(server)}`, aliases };
 }
 
 /** Returns the name of a server as a dependency, such as "postgres" or "server9200". */

@@ -28,7 +28,7 @@ import { Feeder } from "./feeds/feeder.ts";
 import { Inputs } from "./feeds/inputs.ts";
 import { NEW_TOPIC_PARTITIONS } from "./feeds/topic.ts";
 import { valueTextOf } from "./feeds/variants.ts";
-import { OutputForms } from "./sinks/output-forms.ts";
+import { SinkForms } from "./sinks/output-forms.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { type OutputSearch, SinkWatcher } from "./sinks/watcher.ts";
@@ -315,7 +315,7 @@ export class DeliveryTracker {
       name,
       sink,
       searches: this.#searchesIn(spec),
-      forms: hasForms ? new OutputForms(name, this.deliveries, this.#matcher) : undefined,
+      forms: hasForms ? new SinkForms(name, this.deliveries, this.#matcher) : undefined,
       hasOwnIds: hasOwnIds(this.#spec),
       deliveries: this.deliveries,
       clock,

@@ -23,8 +23,8 @@ export interface Execution {
   readonly stopSignal: NodeJS.Signals | null;
   /** The client ports of all its connections that have been noticed. */
   readonly seenPorts: Set<number>;
-  /** Its processes on this machine, as of the last call of `sockets`. A container has none. */
-  readonly pids?: readonly number[];
+  /** The inodes of its Unix sockets on this machine, as of the last call of `sockets`. Only Linux shows them. */
+  readonly unixSockets?: readonly string[];
   /** Returns the client ports of its open connections, as the brokers see them. */
   localPorts(): Promise<readonly number[]>;
   /** Notes its client ports in `seenPorts`, and returns the TCP sockets that it has in this machine's operating system. */

@@ -37,7 +37,6 @@ export class ProcessExecution implements Execution {
   stopSignal: NodeJS.Signals | null = null;
   hasExited = false;
   readonly seenPorts = new Set<number>();
-  pids: readonly number[] = [];
   readonly #options: ProcessExecutionOptions;
   readonly #sockets: SocketCache = new Map();
   readonly #tree: ProcessTree;
@@ -101,9 +100,13 @@ export class ProcessExecution implements Execution {
     return this.#clientPortsOf(await this.sockets());
   }
 
+  get unixSockets(): string[] {
+    return [...this.#sockets].flatMap(([inode, socket]) => (socket === null ? inode : []));
+  }
+
   async sockets(): Promise<readonly TcpSocket[]> {
-    this.pids = this.#tree.search()?.map(({ pid }) => pid) ?? [];
-    const sockets = await socketsOf(this.pids, this.#sockets).catch((error: unknown) => {
+    const pids = this.#tree.search()?.map(({ pid }) => pid) ?? [];
+    const sockets = await socketsOf(pids, this.#sockets).catch((error: unknown) => {
       this.#options.onListingFailed?.(error);
       return [];
     });
@@ -128,10 +131,7 @@ export class ProcessExecution implements Execution {
       });
       child.once("error", reject).once("exit", (code, signal) => resolve(signal ?? code ?? 1));
       this.#child = child;
-      if (child.pid !== undefined) {
-        this.#tree.begin(child.pid);
-        this.pids = [child.pid];
-      }
+      if (child.pid !== undefined) this.#tree.begin(child.pid);
       child.stdin?.on("error", ignore);
       for (const stream of ["stdout", "stderr"] as const) {
         child[stream]?.setEncoding("utf8").on("data", (text: string) => {

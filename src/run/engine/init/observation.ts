@@ -58,7 +58,7 @@ interface Activity {
   readonly loggedBrokerPort: number | undefined;
   /** The TCP ports on which it listens, or that its containers publish. */
   readonly ports: readonly number[];
-  /** The `IP:PORT` of the servers to which it was connected without a relay. */
+  /** The `IP:PORT` or the Unix socket of the servers to which it was connected without a relay. */
   readonly servers: readonly string[];
   /** The dependencies and Compose services that it has called. */
   readonly called: readonly string[];

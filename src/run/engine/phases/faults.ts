@@ -61,7 +61,7 @@ export class FaultPhase {
       ...dependencies,
       application: dependencies.application && {
         ...dependencies.application,
-        ...observationsOf(dependencies, this.#stopped.signal),
+        ...observationsOf(dependencies, dependencies.application.output, this.#stopped.signal),
       },
       scenarios,
       onNext: (names) => {

@@ -10,7 +10,7 @@ import { describeTopic } from "../../../client/live-topic.ts";
 import { type RequestLogEntry, RequestLogTail } from "../../../intercept/supervised/request-log.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
-import { dependencyOf } from "../../application/addresses/server-names.ts";
+import { namesOf } from "../../application/addresses/server-names.ts";
 import type { Environment } from "../../application/processes/spec.ts";
 import type { Setup } from "../../application/processes/setup.ts";
 import {
@@ -39,11 +39,13 @@ export interface MonitorDependencies {
   readonly traffic: ObservedTraffic;
   /** The path of each node's request log. */
   readonly requestLogPaths: readonly string[];
-  readonly application: Pick<Application, "instanceAt" | "names" | "servers">;
+  readonly application: Pick<Application, "instanceAt" | "names" | "servers" | "unixServers">;
   /** Returns the ports at which the run serves the application now: those of the brokers, the relays and the control API. */
   readonly ownPorts: () => readonly number[];
   /** The variables in which the application may find the address of a server. */
   readonly variables: Environment;
+  /** The entries of the option `allow`, which may name a server by its host. */
+  readonly allow?: readonly string[] | undefined;
   readonly tracker: Pick<DeliveryTracker, "poll" | "check">;
   readonly setup?: Pick<Setup, "wasRunningAt">;
   /** A client whose requests get no faults. The monitor closes it. */
@@ -222,19 +224,17 @@ export class Monitor implements LiveState {
   }
 
   async #readServers(): Promise<void> {
-    const { application, ownPorts, variables } = this.#dependencies;
+    const { application, ownPorts, variables, allow = [] } = this.#dependencies;
     const servers = await application.servers();
     // A scenario may give a broker another port, and a connection to the old one may linger.
     for (const port of ownPorts()) this.#ownPorts.add(port);
-    for (const server of servers.filter(({ port }) => !this.#ownPorts.has(port))) {
-      const address = addressText(server);
+    const others = servers.filter(({ port }) => !this.#ownPorts.has(port));
+    for (const server of [...others, ...(await application.unixServers())]) {
+      const address = typeof server === "string" ? server : addressText(server);
       if (this.#servers.has(address) || this.#servers.size >= MAX_SERVER_COUNT) continue;
       this.#servers.add(address);
-      this.append({
-        kind: "other-server",
-        address,
-        dependency: await dependencyOf(server, variables),
-      });
+      const names = typeof server === "string" ? {} : await namesOf(server, variables, allow);
+      this.append({ kind: "other-server", address, ...names });
     }
   }
 }

@@ -3,6 +3,7 @@ import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
 import { UNKNOWN_PROCESS } from "../../../audit/checks/processes/process-traffic.ts";
 import { partitionsWithQueue } from "../../../audit/checks/trial/queues.ts";
 import type { Block, WaitStatus } from "../../../audit/checks/results/liveness.ts";
+import type { NodeOutage } from "../../../faults/model/application.ts";
 import type { HeldRequest } from "../../../faults/model/fault-target.ts";
 import type { WaitGoal } from "../../../timeline/run-events.ts";
 import type { LiveState } from "./monitor.ts";
@@ -86,9 +87,13 @@ export class Recovery {
   }
 
   /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
-  async waitUntilServed(held: HeldRequest, downMs: number, signal: AbortSignal): Promise<boolean> {
+  async waitUntilServed(
+    held: HeldRequest,
+    outage: NodeOutage,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const { api, leader: downNode, topic, partition, groups, transactionalIds } = held;
-    const failover = { downNode, downMs, api, topic, partition, groups, transactionalIds };
+    const failover = { downNode, ...outage, api, topic, partition, groups, transactionalIds };
     const status = await this.#wait({ goal: "failover", ...failover }, signal);
     return status.state === "recovered";
   }

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import * as z from "zod";
 import { FINDING_KINDS, type FindingKind } from "../../../audit/checks/results/types.ts";
+import { problemOfEntry } from "../../../audit/checks/results/risk.ts";
 import type { Obstacle } from "../../../timeline/run-events.ts";
 import { parse } from "../../../client/validate.ts";
 import { reportPathsOf } from "../../../audit/report/formats/files.ts";
@@ -16,7 +17,9 @@ import { filesOf, rejectSeveralRuns } from "./run-directory.ts";
 const resultSchema = z.object({
   verdict: z.string(),
   findings: z.array(z.object({ kind: z.string(), severity: z.string() })),
-  doubts: z.array(z.object({ code: z.string().optional() })),
+  doubts: z.array(
+    z.object({ code: z.string().optional(), entries: z.array(z.string()).optional() }),
+  ),
   coverage: z.object({ missed: z.array(z.string()), untested: z.array(z.string()) }).optional(),
   dependencies: z
     .object({ missed: z.array(z.object({ needsFault: z.boolean() })).optional() })
@@ -34,20 +37,28 @@ export interface SavedRun {
   readonly obstacles: readonly Obstacle[];
 }
 
-/** Reads the options and the plan of a saved run. Throws INVALID_ARGUMENT, and names the file at fault. */
-export function readSavedRun(directory: string): SavedRun {
+/** Reads the options and the plan of a saved run. Throws INVALID_ARGUMENT, and names the file at fault. `allow` is added to its own. */
+export function readSavedRun(directory: string, allow: readonly string[] = []): SavedRun {
   rejectSeveralRuns(directory);
   const files = filesOf(directory);
   const { options, omitted } = readRunFile(files.run);
+  // An earlier release has saved entries that could match nothing.
+  const saved = z.array(z.string()).catch([]).parse(options["allow"]);
+  const allowed = [...saved.filter((entry) => problemOfEntry(entry) === undefined), ...allow];
+  if (saved.length + allow.length > 0) options["allow"] = allowed;
   const value = readJsonFile(files.plan, REMEDY);
   return withRemedy(() => {
     checkOptions(`${files.run}: options`, options);
     const plan = parsePlan(files.plan, value);
-    return { options: { ...options, plan }, omitted, ...resultIn(directory, plan) };
+    return { options: { ...options, plan }, omitted, ...resultIn(directory, plan, allow) };
   });
 }
 
-function resultIn(directory: string, plan: Plan): Pick<SavedRun, "errorKinds" | "obstacles"> {
+function resultIn(
+  directory: string,
+  plan: Plan,
+  allow: readonly string[],
+): Pick<SavedRun, "errorKinds" | "obstacles"> {
   const { json: path } = reportPathsOf(directory);
   if (!existsSync(path)) return { errorKinds: [], obstacles: [] };
   const result = parse(path, resultSchema, readJsonFile(path, REMEDY));
@@ -55,7 +66,10 @@ function resultIn(directory: string, plan: Plan): Pick<SavedRun, "errorKinds" | 
     result.findings.some((each) => each.kind === kind && each.severity === "error"),
   );
   // The plan of a failed run has the steps that did the harm, so its replay can show a fix.
-  const isPartial = result.verdict === "inconclusive" && lacksSteps(plan, result);
+  const doubts = result.doubts.filter(
+    ({ code = "", entries = [] }) => ![code, ...entries].some((each) => allow.includes(each)),
+  );
+  const isPartial = result.verdict === "inconclusive" && lacksSteps(plan, { ...result, doubts });
   return { errorKinds, obstacles: isPartial ? [{ code: "partial-plan" }] : [] };
 }
 

@@ -13,12 +13,14 @@ export function redactReport(report: AuditReport, redact: Redact): AuditReport {
     ...quotesOf(doubt),
     reason: redact(doubt.reason),
     remedy: redact(doubt.remedy),
+    ...(doubt.entries && { entries: doubt.entries.map((entry) => redact(entry)) }),
   });
   return {
     ...report,
     doubts: report.doubts.map(redactDoubt),
     risks: report.risks?.map(redactDoubt),
     allowed: report.allowed?.map((entry) => redact(entry)),
+    tested: report.tested?.map((entry) => redact(entry)),
     warnings: report.warnings.map((each) => ({ ...each, message: redact(each.message) })),
     findings: report.findings.map(({ message, cause, trace, ...finding }) => ({
       ...finding,

@@ -1,4 +1,5 @@
 // Reports a risk while the run goes on, so that the user need not wait for its end to learn that it cannot pass.
+import { canBeTested } from "../../../audit/checks/verdict/risks.ts";
 import { ignore } from "../../../base/ignore.ts";
 import type { RunEvent } from "../../../timeline/run-events.ts";
 import { redactReport } from "../secrets/redacted.ts";
@@ -30,8 +31,7 @@ export function announceRisks(
     auditedCount = signs.size;
     const report = await owned.auditSoFar(config.audit, []).finally(() => (isAuditing = false));
     for (const risk of redactReport(report, redactor.redactSaved).risks ?? []) {
-      // A later kill may test an early commit.
-      if (risk.code === "committed-without-output" || announced.has(risk.remedy)) continue;
+      if (canBeTested(risk) || announced.has(risk.remedy)) continue;
       announced.add(risk.remedy);
       if (announcer.phase === "faults") reporters.emit((each) => each.onRisk?.(risk));
     }

@@ -103,10 +103,10 @@ describe("the report", () => {
     expect(ok).toBe(true);
     expect(warnings.map(({ code, clientIds }) => `${code} ${clientIds?.join()}`)).toEqual([
       "acks-below-all app",
-      "no-idempotence app",
       "min-isr-1 app",
-      "no-fsync app",
       "unclean-election app",
+      "no-idempotence app",
+      "no-fsync app",
       "redelivery reader",
     ]);
     expect(warnings.at(-1)!.message).toMatch(/^1 record was delivered again/);

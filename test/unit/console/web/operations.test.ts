@@ -29,6 +29,8 @@ test("the pages call every operation of the control API that they have no equiva
     "beginTraffic",
     "recordTraffic",
     "auditTraffic",
+    "keepDown",
+    "waitForDisconnect",
     "diagnoseWrites",
     "diagnoseFetches",
     "waitForIsr",

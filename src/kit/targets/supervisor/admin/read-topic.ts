@@ -16,9 +16,9 @@ export async function readTopic(
 
 export function readIds(
   admin: Admin,
-  { topic, partition = 0, offset = 0 }: InputOf<"readIds">,
+  { topic, partition = 0, offset = 0, withTexts }: InputOf<"readIds">,
 ): Promise<OutputOf<"readIds">> {
-  return readIdPage(fillFrom(admin, topic), { partition, offset });
+  return readIdPage(fillFrom(admin, topic), { partition, offset }, withTexts);
 }
 
 function fillFrom(admin: Admin, topic: string): Fill {

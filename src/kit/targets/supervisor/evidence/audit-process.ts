@@ -4,9 +4,10 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { ignore } from "../../../../base/ignore.ts";
 import type { AuditReport } from "../../../../audit/report/model/types.ts";
+import type { TrafficTopics } from "../../../../audit/checks/results/types.ts";
 import { ClusterError } from "../../../../client/errors.ts";
 import type { BrokerAddress, FindObstacles } from "../../../../timeline/job.ts";
-import type { AuditMessage, AuditOutput, AuditUpdate } from "../../audit-main.ts";
+import type { AuditMessage, AuditOutput, AuditUpdate, TopicSearch } from "../../audit-main.ts";
 
 interface AuditHost {
   readonly dataDir: string;
@@ -35,17 +36,27 @@ export class Auditor {
     this.#signal.throwIfAborted();
     const copyDirectory = await mkdtemp(join(host.dataDir, "audit-copy-"));
     try {
+      return await this.#request({ ...job, brokers: host.brokers(), copyDirectory }, host);
+    } finally {
+      await rm(copyDirectory, { recursive: true, force: true });
+    }
+  }
+
+  findTopics(search: TopicSearch): Promise<TrafficTopics> {
+    return this.#request(search);
+  }
+
+  async #request<Result>(job: AuditMessage | TopicSearch, host?: AuditHost): Promise<Result> {
+    try {
       const child = this.#takeProcess();
-      const report = await runIn(child, { ...job, brokers: host.brokers(), copyDirectory }, host);
+      const result = await runIn(child, job, host);
       // A concurrent audit may have ended first.
       this.#idle?.kill("SIGKILL");
       this.#idle = child;
-      return report;
+      return result as Result;
     } catch (error) {
       this.#signal.throwIfAborted();
       throw error;
-    } finally {
-      await rm(copyDirectory, { recursive: true, force: true });
     }
   }
 
@@ -64,9 +75,9 @@ export class Auditor {
 /** Rejects if the process exits, as it does when the audit fails. */
 function runIn(
   child: ChildProcess,
-  job: AuditMessage,
-  { brokers, findObstacles }: AuditHost,
-): Promise<AuditReport> {
+  job: AuditMessage | TopicSearch,
+  host: AuditHost | undefined,
+): Promise<unknown> {
   return new Promise((resolve, reject) => {
     let output = "";
     const onText = (text: string): void => void (output += text);
@@ -77,17 +88,18 @@ function runIn(
     };
     // The audit process is our own program, so its messages need no validation.
     const onMessage = (message: AuditOutput): void => {
-      if (message.kind === "report") {
+      if (message.kind === "result") {
         child.stderr?.off("data", onText);
         child.off("error", onError).off("close", onClose).off("message", onMessage);
-        resolve(message.report);
+        resolve(message.result);
         return;
       }
       // If the search fails, the audit goes on until its timeout.
-      void findObstacles(message.partitions)
+      void host
+        ?.findObstacles(message.partitions)
         .catch(() => null)
         .then((obstacles) =>
-          child.send({ obstacles, brokers: brokers() } satisfies AuditUpdate, ignore),
+          child.send({ obstacles, brokers: host.brokers() } satisfies AuditUpdate, ignore),
         );
     };
     child.stderr?.setEncoding("utf8").on("data", onText);

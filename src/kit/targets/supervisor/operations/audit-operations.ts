@@ -1,6 +1,7 @@
-import type { AuditRequest } from "../../../../audit/checks/results/types.ts";
-import type { OutputOf } from "../../../control/api/operations.ts";
+import type { AuditRequest, TrafficTopics } from "../../../../audit/checks/results/types.ts";
+import type { InputOf, OutputOf } from "../../../control/api/operations.ts";
 import type { WaitOptions } from "../../../control/api/types.ts";
+import { isInternalTopic } from "../../../../protocol/topic-names.ts";
 import { findObstacles } from "../admin/high-watermark.ts";
 import type { Handlers, Supervisor } from "../supervisor.ts";
 
@@ -16,16 +17,17 @@ export const AUDIT_OPERATIONS = {
     return audit(supervisor, { ...input, testFaults });
   },
 
-  async auditTraffic(supervisor, { topic, sinkTopic, startMs, faultIds = [], sends, ...options }) {
-    const testFaults = await supervisor.faults.ofTest(faultIds);
-    const topics = [...new Set([topic, sinkTopic ?? topic])];
-    const trafficCount = sends && { topic, sinkTopic: sinkTopic ?? null, sends };
+  async auditTraffic(supervisor, input) {
+    const { topic, sinkTopic, startMs, ids = [], faultIds = [], sends, ...options } = input;
+    const found = await topicsOf(supervisor, input);
     return audit(supervisor, {
       ...options,
-      topics,
+      topics: [...new Set([topic, sinkTopic ?? topic])],
+      otherTopics: found.topics,
       trafficStartMs: startMs,
-      trafficCount,
-      testFaults,
+      trafficCount: sends && { topic, sinkTopic: sinkTopic ?? null, sends },
+      trafficIds: sinkTopic === topic ? undefined : { ...found, ids },
+      testFaults: await supervisor.faults.ofTest(faultIds),
     });
   },
 
@@ -36,11 +38,28 @@ export const AUDIT_OPERATIONS = {
     });
   },
 
-  recordTraffic({ timeline }, { sinkTopic = null, ...traffic }) {
-    timeline.writer.append({ kind: "traffic-end", sinkTopic, ...traffic });
-    return Promise.resolve({});
+  async recordTraffic(supervisor, input) {
+    const { topic, sinkTopic = null, startMs, lacks = [] } = input;
+    const { topics } = await topicsOf(supervisor, input);
+    const traffic = { topic, sinkTopic, startMs, topics, lacks };
+    supervisor.timeline.writer.append({ kind: "traffic-end", ...traffic });
+    return {};
   },
 } satisfies Partial<Handlers>;
+
+/** Finds the topics of a traffic. That takes an audit process only if the cluster has further topics. */
+async function topicsOf(
+  supervisor: Supervisor,
+  { topic, sinkTopic = topic, startMs, ids = [] }: InputOf<"recordTraffic">,
+): Promise<TrafficTopics> {
+  const known = [topic, sinkTopic];
+  const { partitions } = await supervisor.snapshot();
+  if (partitions.every((each) => known.includes(each.topic) || isInternalTopic(each.topic)))
+    return { topics: known, hasWritesWithoutId: false };
+  await supervisor.backend.refreshLedger?.();
+  const timeline = { ...(await supervisor.timeline.range()), omitsRun: true };
+  return supervisor.auditor.findTopics({ timeline, ids, known, startMs });
+}
 
 /** Audits the cluster. With `endsRun` or `presumedMissing`, it reads the run's events too. `endsRun` also saves the timeline. */
 export async function audit(

@@ -3,6 +3,8 @@ import type { OutputOf } from "../../../control/api/operations.ts";
 import { diskFault } from "../faults/disk-fault.ts";
 import { asHoldfastNode } from "../../holdfast/node.ts";
 import { idsOf, receiversOf } from "../state/selectors.ts";
+import { Pending } from "../../../../client/wait.ts";
+import { unlessTimeout } from "../state/optional-waits.ts";
 import type { Handlers, NodeList, Supervisor } from "../supervisor.ts";
 
 /** The faults of the network, of requests and of disks, and the scenarios that inject faults. */
@@ -88,6 +90,19 @@ export const FAULT_OPERATIONS = {
 
   waitForScenario(supervisor, { id }) {
     return supervisor.scenarios.resultOf(id);
+  },
+
+  async keepDown(supervisor, { id, isDone = false }) {
+    return { led: await supervisor.scenarios.keepDown(id, isDone) };
+  },
+
+  async waitForDisconnect(supervisor, { node: id, clientPort, ...options }) {
+    const node = supervisor.nodes.find((each) => each.id === id);
+    const waiting = supervisor.deadline(options).until("a disconnect", async () => {
+      const isOpen = await node?.call("isConnected", { clientPort });
+      return isOpen === false || new Pending("The connection is open.");
+    });
+    return { isClosed: (await unlessTimeout(waiting)) === true };
   },
 
   async cancelScenarios(supervisor) {

@@ -6,7 +6,9 @@ import { playCombination } from "../../../../faults/play-combination.ts";
 import { playScenario } from "../../../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../faults/scenarios/built-in.ts";
 import type { AnyScenario } from "../../../../faults/selection.ts";
-import type { Target, TargetSession } from "../../../../faults/model/fault-target.ts";
+import type { StepContext } from "../../../../faults/step-context.ts";
+import { Outage } from "./outage.ts";
+import type { Target } from "../../../../faults/model/fault-target.ts";
 import type { ScenarioAim } from "../../../../faults/model/types.ts";
 import type { StartedScenario } from "../../../control/api/active-faults.ts";
 import type { InputOf, OutputOf } from "../../../control/api/operations.ts";
@@ -18,6 +20,7 @@ type ScenarioResult = OutputOf<"scenario">;
 /** The scenarios that were started through the control API, with their results. Ids count from 1. */
 export class StartedScenarios {
   readonly #started: StartedScenario[] = [];
+  readonly #outages: Outage[] = [];
   readonly #results: Promise<ScenarioResult>[] = [];
 
   /** The scenarios that have not ended, after the last one that has. They end in the order of their start. */
@@ -27,8 +30,12 @@ export class StartedScenarios {
   }
 
   /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
-  async start(cluster: Cluster, input: InputOf<"scenario">): Promise<number> {
+  async start(
+    cluster: Cluster,
+    { waitsForCaller, ...input }: InputOf<"startScenario">,
+  ): Promise<number> {
     const { name } = input;
+    const outage = new Outage();
     const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
     const opening = cluster.target.open({ scenario: name, apis: scenario.apis });
     let firstFault = Infinity;
@@ -42,8 +49,14 @@ export class StartedScenarios {
     };
     const playing = opening.then(async (session) => {
       firstFault = cluster.faultHistory.length;
-      const steps = await play(session, scenario, input).finally(() => session.close());
-      if (steps !== null) return { name, metTraffic: true, steps };
+      const killed: Pick<ScenarioResult, "victim"> = {};
+      const caller: StepContext["caller"] = {
+        onCrash: ({ node, clientPort, partitions }) =>
+          Object.assign(killed, { victim: { node, clientPort, partitions } }),
+        whileDown: waitsForCaller === true ? (...args) => outage.hold(session, ...args) : undefined,
+      };
+      const steps = await play({ session, caller }, scenario, input).finally(() => session.close());
+      if (steps !== null) return { name, metTraffic: true, steps, ...killed };
       const { faults } = started;
       return { name, metTraffic: false, steps: faults.length === 0 ? [] : [...faults, CANCELLED] };
     });
@@ -52,9 +65,18 @@ export class StartedScenarios {
       (error: unknown) => (started.error = messageOf(error)),
     );
     this.#started.push(started);
+    this.#outages.push(outage);
     const id = this.#results.push(playing);
     await opening;
     return id;
+  }
+
+  /** Waits until a scenario keeps a node down, and renews or ends that. Resolves with the node's partitions, or null if it is over. */
+  async keepDown(id: number, isDone: boolean): Promise<readonly string[] | null> {
+    const outage = this.#outages[id - 1];
+    await Promise.race([this.resultOf(id), ...(outage ? [outage.begun.promise] : [])]);
+    outage?.renew(isDone);
+    return outage?.led ?? null;
   }
 
   /** Resolves when the scenario has restored the cluster. Rejects with `NOT_FOUND` for an unknown id. */
@@ -66,7 +88,7 @@ export class StartedScenarios {
 
 /** Resolves with a scenario's steps, or with null if it was cancelled. Rejects with `INVALID_STATE` if it has tested nothing. */
 async function play(
-  session: TargetSession,
+  parts: Pick<StepContext, "session" | "caller">,
   scenario: AnyScenario,
   { name, ...aim }: InputOf<"scenario">,
 ): Promise<string[] | null> {
@@ -76,11 +98,11 @@ async function play(
     (isSkipped === true ? skipReasons : steps).push(sentence);
   };
   try {
-    const context = { session, application: null, log };
+    const context = { ...parts, application: null, log };
     const metTraffic = await ("state" in scenario
       ? playCombination(scenario, { scenario: name, ...aim }, context)
       : playScenario(scenario, aim, context));
-    if (await session.isCancelled()) return null;
+    if (await parts.session.isCancelled()) return null;
     if (metTraffic && skipReasons.length === 0) return steps;
     const problem = metTraffic
       ? `had nothing to test. ${[...steps, ...skipReasons].join(" ")}`

@@ -45,6 +45,7 @@ export async function locate(
     api,
     groups,
     transactionalIds,
+    partitions: partitionsIn(request).map(({ topic, partition }) => `${topic}-${partition}`),
     clientId,
     clientPort: sender.port,
     isAcksAll: sender.acks === -1,

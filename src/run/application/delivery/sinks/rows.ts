@@ -9,11 +9,10 @@ type Find = (content: Content) => readonly number[];
 /** Puts a JSON value back into the arrays and objects around it. */
 type Wrap = (json: string) => string;
 
-/** An output, or something else that a sink has. `isLine` says whether it is a line of text that stands by itself. */
+/** An output, or something else that a sink has. */
 export interface Row {
   readonly content: Content;
   readonly inputs: readonly number[];
-  readonly isLine: boolean;
 }
 
 /** Splits the pages of a query's result into rows: the elements of its arrays if each page is JSON, and otherwise its lines. */
@@ -27,17 +26,17 @@ export function* rowsOf(pages: readonly string[], find: Find): Generator<Row> {
   for (const content of split) {
     const inputs = find(content);
     for (const input of inputs) found.add(input);
-    yield { content, inputs, isLine: false };
+    yield { content, inputs };
   }
   // An id outside the arrays counts too, unless it only repeats that of an element, as a cursor does.
   const rest = new Set(all.filter((input) => !found.has(input)));
   for (const content of pages.flatMap((page) => page.split("\n"))) {
     const inputs = find(content).filter((input) => !found.has(input));
     for (const input of inputs) rest.delete(input);
-    yield { content, inputs, isLine: !isJson };
+    yield { content, inputs };
   }
   // A pointer finds nothing in the lines of an indented object.
-  yield { content: values, inputs: [...rest], isLine: false };
+  yield { content: values, inputs: [...rest] };
 }
 
 /**

@@ -10,7 +10,7 @@ import type { SinkGap } from "../../../../timeline/run-events.ts";
 import type { EventSink } from "../../../../timeline/writer.ts";
 import { reasonOf } from "../common/text.ts";
 import { OldRows } from "./old-rows.ts";
-import type { OutputForms } from "./output-forms.ts";
+import type { SinkForms } from "./output-forms.ts";
 import { type Row, rowsOf } from "./rows.ts";
 import type { Sink, Visit } from "./sink.ts";
 
@@ -27,7 +27,7 @@ export interface WatcherOptions {
   readonly sink: Sink;
   readonly searches: readonly OutputSearch[];
   /** Set for an expected sink unless the option `idAt` describes the form of its outputs. */
-  readonly forms: OutputForms | undefined;
+  readonly forms: SinkForms | undefined;
   /** Whether the application chooses the ids. Only those can be in the sink from an earlier run. */
   readonly hasOwnIds: boolean;
   readonly deliveries: Deliveries;
@@ -115,8 +115,8 @@ export class SinkWatcher {
     gaps.push(
       { kind: "old-rows", inputs: oldRows?.inputsOf(inputsIn) ?? [] },
       { kind: "ambiguous", inputs: [...ambiguous] },
+      ...(forms?.gaps ?? []),
     );
-    if (forms !== undefined) gaps.push(forms.gap);
     timeline.append({
       kind: "sink-contents",
       sink: name,
@@ -184,12 +184,12 @@ export class SinkWatcher {
     this.#oldRows?.add(content);
     let textCount = 0;
     for (const { matcher, digestOf } of this.#options.searches) {
-      for (const { content: row, inputs, isLine } of this.#rowsOf(content, matcher, ambiguous)) {
+      for (const { content: row, inputs } of this.#rowsOf(content, matcher, ambiguous)) {
         textCount += 1;
         if (inputs.length === 0) continue;
         const digest = digestOf(row);
         for (const input of inputs) visit(input, digest);
-        this.#options.forms?.add({ content: row, inputs, isLine }, digest, isFinal);
+        this.#options.forms?.add({ content: row, inputs }, digest, isFinal);
       }
     }
     return textCount;
@@ -198,7 +198,7 @@ export class SinkWatcher {
   #rowsOf(content: Content, matcher: IdFinder, ambiguous?: Set<number>): Iterable<Row> {
     const find = (each: Content): readonly number[] => matcher.find(each, ambiguous);
     if (this.#options.sink.isQuery === true) return rowsOf(fieldsOf(content).map(String), find);
-    return [{ content, inputs: find(content), isLine: typeof content === "string" }];
+    return [{ content, inputs: find(content) }];
   }
 
   /** Returns undefined if there are none. Only a query visits all contents in each read. */

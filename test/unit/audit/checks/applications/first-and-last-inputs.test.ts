@@ -49,7 +49,7 @@ describe("the last lines of a feed", () => {
   });
 });
 
-test("a pass after a kill counts the last records that are committed and have no output", async () => {
+test("a pass that allows an early commit counts the last records that are committed and have no output", async () => {
   const run = started();
   holdLastBatch(run);
   const script = new Script();
@@ -57,10 +57,9 @@ test("a pass after a kill counts the last records that are committed and have no
   script.join();
   script.fetch(0, 2);
   script.commit(2);
-  script.fault("application-crash");
-  const report = await run.stopAndAudit({}, script);
+  const report = await run.stopAndAudit({ allow: ["committed-without-output"] }, script);
   expect(report.totals.absent).toMatchObject({ unchecked: 1, pending: 1 });
-  expect(report.warnings).toMatchObject([{ code: "committed-without-output", count: 1 }]);
+  expect(report.totals.committedUnchecked).toBe(1);
   expect(summaryOf(combine([report, report])).conclusion.headline).toBe(
     "No error found (end to end), but with 2 records committed without an output",
   );

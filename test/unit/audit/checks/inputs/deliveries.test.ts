@@ -269,31 +269,6 @@ describe("an id in a stored record", () => {
     );
   });
 
-  const newForm = {
-    kind: "new-form",
-    inputs: [2],
-    line: "ERROR 103",
-    earlierLine: "billed 101",
-  } as const;
-
-  test("an id that has arrived only in a new form of line is undecided", async () => {
-    const run = afterBaseline();
-    run.write(run.feed(0));
-    const report = await run.audit({}, new Script(), { gaps: [newForm] });
-    expect(report).toMatchObject({ verdict: "inconclusive", totals: { absent: { undecided: 1 } } });
-    expect(report.doubts).toMatchObject([{ code: "new-output-form" }]);
-    expect(formatSummary(report)).toMatch(/"ERROR\s+103".*"billed\s+101".*--id-at/s);
-  });
-
-  test("a new form of line is no doubt about an id that an alternative sink has", async () => {
-    const run = afterBaseline(["file:out", "or file:dead"]);
-    const inputs = run.feed(0);
-    run.write(inputs);
-    run.write(inputs, { sink: "file:dead" });
-    const report = await run.audit({}, new Script(), { gaps: [newForm] });
-    expect(report.verdict).toBe("passed");
-  });
-
   test.for([
     ["http://localhost/orders", false, true],
     ["http://localhost/orders", true, false],

@@ -433,6 +433,28 @@ describe("while a node stays down", () => {
     expect(run.wait({ ...goal, downMs })).toEqual(RECOVERED);
   });
 
+  test.for([
+    ["orders-1", { state: "stalled", stalls: [{ pending: "inputs", downNode: 2 }] }],
+    ["orders-2", RECOVERED],
+  ] as const)(
+    "a consumer that is stuck on orders-1 is awaited if the node has led %s",
+    ([led, status]) => {
+      const run = pipeline();
+      const onSecond = (): void => {
+        run.send("Produce", { topic: "invoices" });
+        work(run, (partition) => partition !== 1);
+      };
+      expect(run.wait({ ...WRITE, led: [led, "invoices-0"] }, onSecond)).toMatchObject(status);
+    },
+  );
+
+  test("a commit that the successor rejects does not end the wait", () => {
+    const run = pipeline();
+    const commit = () =>
+      run.send("OffsetCommit", { group: "billing", errors: ["UNKNOWN_MEMBER_ID"] });
+    expect(run.wait(COMMIT, commit)).toMatchObject(NOT_FAILED_OVER);
+  });
+
   test("a service that accepts no input until the node is back does not pass", () => {
     const run = pipeline();
     run.wait(WRITE);

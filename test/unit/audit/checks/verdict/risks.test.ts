@@ -2,8 +2,9 @@ import { describe, expect, test } from "vitest";
 import { problemOfEntry } from "../../../../../src/audit/checks/results/risk.ts";
 import { combine, withoutRisks, withRisks } from "../../../../../src/audit/report/combine.ts";
 import type { RunReport } from "../../../../../src/audit/report/model/reporter.ts";
-import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
+import type { AuditReport, Doubt } from "../../../../../src/audit/report/model/types.ts";
 import { formatSummary } from "../../../../../src/audit/report/summary/summary.ts";
+import { newId } from "../../../../../src/client/record-ids.ts";
 import { CONSOLE_CLIENT_ID } from "../../../../../src/intercept/call.ts";
 import type { UnsafeTopic } from "../../../../../src/intercept/ledger/events.ts";
 import { FEED_CLIENT_ID } from "../../../../../src/timeline/run-events.ts";
@@ -60,6 +61,36 @@ describe("acks below all", () => {
     script.fault("kill", [1]);
     script.elect(2, { keep: 0 });
     expect(outcomeOf(await script.audit({ allow }))).toBe("failed");
+  });
+
+  test("an entry for one topic does not allow another", async () => {
+    const script = written();
+    const [topic] = script.source().topics;
+    const metrics = { topic: "metrics", topicId: "metrics" };
+    const copies = script.events.map((event) =>
+      "requestId" in event
+        ? {
+            ...event,
+            requestId: 99,
+            partitions: event.partitions.map((at) => ({ ...at, ...metrics })),
+          }
+        : event,
+    );
+    script.events.push(...(copies as typeof script.events));
+    script.sample = ({ topics }) => ({
+      topics: [...topics, { ...topic!, name: "metrics", topicId: "metrics" }],
+    });
+    const report = await script.audit({ allow: ["acks-below-all:metrics"] });
+    expect(report.allowed).toEqual(["acks-below-all:metrics"]);
+    expect(report.risks).toMatchObject([{ entries: ["acks-below-all:orders"] }]);
+  });
+
+  test("is a warning with the same words, also if it is allowed", async () => {
+    const [{ reason }] = (await written().audit()).doubts as [Doubt];
+    const { warnings } = await written().audit({ allow: ["acks-below-all"] });
+    expect(warnings).toContainEqual(
+      expect.objectContaining({ code: "acks-below-all", message: reason }),
+    );
   });
 
   test("the console is not the application", async () => {
@@ -130,6 +161,53 @@ describe.for<UnsafeTopic["risk"]>(["single-replica", "min-isr-1"])("a topic with
   });
 });
 
+describe("records that are past their retention when they are appended", () => {
+  const HOUR_MS = 3_600_000;
+  const DOUBT = "inconclusive expired-on-arrival";
+
+  /** Writes a record for each age, in hours. Null stands for one without a timestamp. */
+  function written(ages: (number | null)[], config: object = { retentionMs: HOUR_MS }): Script {
+    const script = new Script(config);
+    const nowMs = script.wait(100 * HOUR_MS);
+    for (const [index, age] of ages.entries()) {
+      const timestamp = age === null ? -1 : nowMs - age * HOUR_MS;
+      script.send([{ key: null, value: Buffer.from(String(102 + index)), timestamp }]);
+    }
+    return script;
+  }
+
+  test("are a doubt that names a timestamp", async () => {
+    const script = written([50, 2]);
+    const report = await script.audit();
+    expect(outcomeOf(report)).toBe(DOUBT);
+    expect(report.doubts[0]?.reason).toMatch(/timestamp older .* \(1970-01-05T02:00/);
+    expect(outcomeOf(await script.audit({ allow: ["expired-on-arrival:orders"] }))).toBe("passed");
+  });
+
+  test("are named after retention has removed them", async () => {
+    const script = written([2]);
+    script.trim(1);
+    expect(formatSummary(await script.audit())).toContain("timestamp older");
+  });
+
+  test.for<[string, () => Script]>([
+    ["one of the producer's records is not", () => written([50, 0])],
+    ["they have no timestamp", () => written([null])],
+    ["the topic deletes nothing by that timestamp", () => written([50], {})],
+  ])("are none if %s", async ([, scriptOf]) => {
+    expect(outcomeOf(await scriptOf().audit())).toBe("passed");
+  });
+
+  test.for([
+    [undefined, DOUBT],
+    ["old-timestamp", "passed"],
+  ] as const)("with the input %s, a run has %s", async ([variant, outcome]) => {
+    const run = started();
+    run.write([run.feedVariant(variant, 0)]);
+    expect(outcomeOf(await run.audit({}, written([2])))).toBe(outcome);
+  });
+});
+
 describe("a partition that kafkajs may have skipped", () => {
   function written(): Script {
     const script = new Script();
@@ -149,8 +227,8 @@ describe("a partition that kafkajs may have skipped", () => {
     script.traffics.push({
       timeMs: script.nowMs,
       topic: "input",
-      sinkTopic: "orders",
-      earlyCommitCount: 0,
+      sinkTopic: null,
+      topics: ["input", "orders"],
     });
     expect(outcomeOf(await script.audit())).toBe("passed");
     expect(outcomeOf(await script.audit({ topics: ["orders"] }))).toBe("passed");
@@ -163,7 +241,7 @@ describe("a partition that kafkajs may have skipped", () => {
       timeMs: script.wait(10),
       topic: "orders",
       sinkTopic: "orders",
-      earlyCommitCount: 0,
+      topics: ["orders"],
     });
     script.sendUnique(1, { clientId: "kafkajs" });
     expect(outcomeOf(await script.audit())).toBe("passed");
@@ -195,9 +273,13 @@ describe("a commit before the output", () => {
   const DOUBT = "inconclusive committed-without-output";
 
   /** Returns the ledger of a group that has committed the inputs 101 to 103. */
-  function committed({ isTransactional = false, isKilled = false } = {}): Script {
+  function committed({
+    isTransactional = false,
+    isKilled = false,
+    ids = ["101", "102", "103"],
+  } = {}): Script {
     const script = new Script();
-    script.send(["101", "102", "103"], { clientId: FEED_CLIENT_ID });
+    script.send(ids, { clientId: FEED_CLIENT_ID });
     script.join();
     script.fetch(0, 2);
     script.commit(3, { isTransactional });
@@ -250,13 +332,50 @@ describe("a commit before the output", () => {
     return run;
   }
 
-  test("is a doubt if the last inputs never arrive, unless a kill has hit", async () => {
+  test("is a doubt if the last inputs never arrive, also after a kill that has met none", async () => {
     const report = await holding().stopAndAudit({}, committed());
     expect(outcomeOf(report)).toBe(DOUBT);
     expect(report.doubts[0]?.reason).toContain("had committed 2 records of orders");
-    expect(outcomeOf(await holding().stopAndAudit({}, committed({ isKilled: true })))).toBe(
-      "passed",
-    );
+    expect(outcomeOf(await holding().stopAndAudit({}, committed({ isKilled: true })))).toBe(DOUBT);
+  });
+
+  /** Audits a run whose application writes two inputs some seconds after their commit, around a kill of `process`. */
+  function killed({ isFlushedBefore = false, process = "application", isKill = true } = {}) {
+    const [run, script] = [started(), committed()];
+    run.send("Fetch", { clientId: "reader" });
+    run.wait("catch-up");
+    const batch = run.feed(0, 0);
+    measureLag(run);
+    const read = { sink: "file:out", arrived: [], arrivalCount: 1, isRescan: true, error: null };
+    const poll = (): void => {
+      run.tick();
+      run.append({ kind: "sink-read", ...read });
+    };
+    for (let count = 0; count < 3; count += 1) poll();
+    run.append({ kind: "kill", process });
+    // A read that was in progress at the freeze shows nothing.
+    poll();
+    if (isFlushedBefore) run.write(batch);
+    poll();
+    run.append({ kind: "process-exit", process });
+    script.wait(run.nowMs - script.nowMs - 20);
+    script.fault(isKill ? "application-crash" : "application-restart");
+    run.append({ kind: "process-start", process });
+    if (!isFlushedBefore) run.write(batch);
+    run.wait("end");
+    return run.stopAndAudit({}, script);
+  }
+
+  test("is none if such an input was absent at a kill, and has arrived since", async () => {
+    expect(await killed()).toMatchObject({ ok: true, tested: ["committed-without-output:orders"] });
+  });
+
+  test.for([
+    ["the output was there at the kill", { isFlushedBefore: true }],
+    ["the kill has hit another instance", { process: "other" }],
+    ["the exit was a shutdown", { isKill: false }],
+  ] as const)("stays a doubt if %s", async ([, options]) => {
+    expect(outcomeOf(await killed(options))).toBe(DOUBT);
   });
 
   test("is a doubt if they arrive late", async () => {
@@ -271,27 +390,56 @@ describe("a commit before the output", () => {
     expect(outcomeOf(await flushing(options).stopAndAudit({}, committed()))).toBe("passed");
   });
 
-  test("is none for the first stage of a pipeline", async () => {
-    const run = holding();
-    run.send("Produce", { topic: "orders" });
-    measureLag(run);
-    expect(outcomeOf(await run.stopAndAudit({}, committed()))).toBe("passed");
+  test("is none if the input was written to a topic that is read, as in a pipeline", async () => {
+    const script = committed();
+    script.send(["102", "103"], { partition: 1 });
+    expect(outcomeOf(await flushing().stopAndAudit({}, script))).toBe(DOUBT);
+    script.fetch(0, 1, { partition: 1 });
+    expect(outcomeOf(await flushing().stopAndAudit({}, script))).toBe("passed");
   });
 
-  test.for([
-    ["invoices", "passed"],
-    [null, DOUBT],
-  ] as const)("in a transaction, with the sink topic %s, has %s", async ([sinkTopic, outcome]) => {
-    const script = committed({ isTransactional: true });
-    script.traffics.push({ timeMs: script.nowMs, topic: "orders", sinkTopic, earlyCommitCount: 2 });
-    expect(outcomeOf(await script.audit())).toBe(outcome);
+  describe("that a traffic has reported", () => {
+    const ids = [newId(), newId(), newId()];
+
+    function reported(script: Script, sinkTopic: string | null, killedOn?: string[]) {
+      const lack = { timeMs: script.wait(600), ids: ids.slice(1) };
+      const lacks = killedOn ? [lack, { ...lack, killedOn }] : [lack];
+      script.traffics.push({ timeMs: script.nowMs, topic: "orders", sinkTopic, lacks });
+      return script.audit();
+    }
+
+    test.for([
+      [undefined, DOUBT],
+      [["orders-1"], DOUBT],
+      [["orders-0"], "passed"],
+    ] as const)("with a kill on %j has %s", async ([killedOn, outcome]) => {
+      const report = await reported(committed({ ids }), null, killedOn && [...killedOn]);
+      expect(outcomeOf(report)).toBe(outcome);
+    });
+
+    test.for([
+      ["invoices", "passed"],
+      [null, DOUBT],
+    ] as const)(
+      "in a transaction, with the sink topic %s, has %s",
+      async ([sinkTopic, outcome]) => {
+        const script = committed({ ids, isTransactional: true });
+        expect(outcomeOf(await reported(script, sinkTopic))).toBe(outcome);
+      },
+    );
+
+    test("is a doubt if only some commits are in a transaction", async () => {
+      const script = committed({ ids, isTransactional: true });
+      script.commit(3, { group: "other" });
+      expect(outcomeOf(await reported(script, "invoices"))).toBe(DOUBT);
+    });
   });
 
   test("is tested by the kill of another job, and a shard leaves it to the merge", async () => {
     const spared = withoutRisks(await holding().stopAndAudit({}, committed()));
-    const killed = await started().audit({}, committed({ isKilled: true }));
-    expect(outcomeOf(withRisks(combine([spared, spared])))).toBe(DOUBT);
-    expect(outcomeOf(withRisks(combine([spared, killed])))).toBe("passed");
+    const idle = await started().audit({}, committed({ isKilled: true }));
+    expect(outcomeOf(withRisks(combine([spared, idle])))).toBe(DOUBT);
+    expect(outcomeOf(withRisks(combine([spared, await killed()])))).toBe("passed");
     const shard = withRisks({
       ...spared,
       run: { shard: { index: 1, count: 2 } } as RunReport["run"],
@@ -304,15 +452,23 @@ describe("a server without a fault", () => {
   function calling(coversServers: boolean | undefined, dependency = "STORE_URL"): PipelineRun {
     const run = started();
     run.append({ kind: "faults-chosen", named: [], fromSets: [], skipped: [], coversServers });
-    run.append({ kind: "other-server", address: "127.0.0.1:9091", dependency });
+    run.append({
+      kind: "other-server",
+      address: "127.0.0.1:9091",
+      dependency,
+      aliases: ["STORE_URL", "store.test"],
+    });
     return run;
   }
 
   test.for([
-    ["STORE_URL", "Pass --dependency STORE_URL. "],
+    [
+      "STORE_URL",
+      'pass --dependency STORE_URL. To accept the risk instead, add "server-without-fault:STORE_URL"',
+    ],
     [
       "server9091=127.0.0.1:9091",
-      "Pass --dependency server9091=127.0.0.1:9091, and put {server9091} in",
+      "pass --dependency server9091=127.0.0.1:9091, and put {server9091} in",
     ],
   ] as const)("is a doubt that names --dependency %s", async ([dependency, remedy]) => {
     const report = await calling(true, dependency).audit();
@@ -327,17 +483,46 @@ describe("a server without a fault", () => {
   test.for([
     ["127.0.0.1:9091", "passed"],
     ["localhost:9091", "passed"],
+    ["STORE_URL", "passed"],
+    ["store.test", "passed"],
     ["localhost:909", "inconclusive server-without-fault"],
   ] as const)("with %s allowed has %s", async ([address, outcome]) => {
     const allow = [`server-without-fault:${address}`];
-    expect(outcomeOf(await calling(true).audit({ allow }))).toBe(outcome);
+    const report = await calling(true).audit({ allow });
+    expect(outcomeOf(report)).toBe(outcome);
+    expect(formatSummary(report).includes(`"${allow[0]}" of "allow" matched no`)).toBe(!report.ok);
+  });
+
+  test("on a Unix socket has the remedy TCP", async () => {
+    const run = calling(true);
+    run.append({ kind: "other-server", address: "/run/store.sock" });
+    const report = await run.audit({ allow: ["server-without-fault:STORE_URL"] });
+    expect(report.doubts).toMatchObject([
+      {
+        remedy: expect.stringMatching(
+          /over TCP.*"server-without-fault:\/run\/store.sock"/,
+        ) as string,
+      },
+    ]);
   });
 });
 
 test.for([
   ["acks-below-al", 'unknown risk "acks-below-al"; the choices are acks-below-all,'],
   ["lost", 'unknown risk "lost"'],
-  ["acks-below-all:", 'expected a topic or an address after "acks-below-all:"'],
+  ["acks-below-all:", 'expected one topic after "acks-below-all:"'],
+  ["acks-below-all:metrics, min-isr-1", 'but got "metrics, min-isr-1"'],
+  ["acks-below-all: metrics", "expected one topic"],
+  [
+    "server-without-fault:http://localhost:4318",
+    "expected one variable, host, HOST:PORT or socket",
+  ],
+  ["faults-without-hit:orders", 'expected nothing after "faults-without-hit"'],
 ] as const)("%s is no entry of allow", ([entry, problem]) => {
   expect(problemOfEntry(entry)).toContain(problem);
 });
+
+test.for(["COLLECTOR_URL", "db.internal", "db.internal:5432", "[::1]:80", "/run/a.sock"])(
+  "%s can name a server in allow",
+  (subject) => expect(problemOfEntry(`server-without-fault:${subject}`)).toBeUndefined(),
+);

@@ -94,7 +94,7 @@ describe("a row", () => {
     const { traffic, state, ids } = await sendAndConsume();
     state.rows = ids.map(rowOf);
     expect(await settled(traffic.stop())).toMatchObject({ acknowledged: ids, ...CLEAN });
-    state.rows.push(rowOf(ids[3]!, 99));
+    state.rows.push(rowOf(ids[3]!, 3));
     expect(await settled(traffic.stop())).toMatchObject({ lost: [], duplicated: [ids[3]] });
   });
 
@@ -113,17 +113,26 @@ describe("the number of rows for each send", () => {
   const SHORT = { timeoutMs: 500 };
   const debit = (order: string) => ({ order, leg: "debit" });
   const credit = (order: string) => ({ order, leg: "credit" });
+  const ASKS = failure(
+    "INVALID_ARGUMENT",
+    "2 different rows in the sink and others only 1. Pass recordsPerSend",
+  );
 
-  /** Sends 30 ids. Each row gets a serial key and a time, and the sink is a function or a topic. */
-  async function consume(rowsOf: RowsOf, sink?: "ledger") {
+  /** Sends 30 ids to a sink that is a function or a topic. The audit calls those `isDisturbed`. Without that, there is none. */
+  async function consume(rowsOf: RowsOf, isDisturbed?: (at: number) => boolean, sink?: "ledger") {
     const readIds: TrafficCluster["readIds"] = (topic, { offset }) => {
       const stored = topic === sink ? state.rows.map((row) => JSON.stringify(row)) : state.topic;
       return Promise.resolve(pageOf(stored, offset));
     };
-    const { traffic, state, ids } = await sendAndConsume(sink && { sink }, { readIds }, 30);
-    state.rows = ids.flatMap((id, at) =>
-      rowsOf(id, at).map((row, n) => ({ key: 3 * at + n, time: new Date(n * 9e7), ...row })),
+    const disturbed = [...Array(30).keys()].filter((at) => isDisturbed?.(at));
+    const audits =
+      isDisturbed && auditsOf({ ...auditReport(), trafficIds: { harmed: [], disturbed } });
+    const { traffic, state, ids } = await sendAndConsume(
+      sink && { sink },
+      { readIds, ...audits },
+      30,
     );
+    state.rows = ids.flatMap(rowsOf);
     return { traffic, ids };
   }
 
@@ -131,62 +140,58 @@ describe("the number of rows for each send", () => {
     ["a word", (id) => [debit(id), credit(id)]],
     ["a word, in a topic", (id) => [debit(id), credit(id)], "ledger"],
     [
-      "a line's number",
+      "a date",
       (id) => [
-        { id, line: 1 },
-        { id, line: 2 },
+        { id, due: "2030-01-01" },
+        { id, due: "2030-02-01" },
       ],
     ],
     [
-      "a long name with a digit",
-      (id) => [
-        { id, type: "account_debited_v1" },
-        { id, type: "account_credited_v1" },
-      ],
-    ],
-    [
-      "a sign",
+      "a key",
       (id, at) => [
-        { id, sum: 100 + at },
-        { id, sum: -100 - at },
+        { id, key: 2 * at },
+        { id, key: 2 * at + 1 },
       ],
     ],
-  ])("is that of the first ids, whose rows differ in %s", async ([, pairOf, sink]) => {
+    [
+      "a host",
+      (id) => [
+        { id, host: "alpha" },
+        { id, host: "beta" },
+      ],
+    ],
+  ])("is that of the undisturbed ids, whose rows differ in %s", async ([, pairOf, sink]) => {
     const { traffic, ids } = await consume(
-      (id, at) => pairOf(id, at).slice(0, at < 15 ? 2 : 1),
+      (id, at) => pairOf(id, at).slice(0, at < 15 ? 1 : 2),
+      (at) => at < 20,
       sink,
     );
     expect(await settled(traffic.stop(SHORT))).toMatchObject({
-      lost: ids.slice(15),
+      lost: ids.slice(0, 15),
       duplicated: [],
     });
-    await expect(settled(expect(traffic).toHaveNoDataLoss(SHORT)!)).rejects.toThrow(
-      "recordsPerSend",
-    );
   });
 
-  test("is in doubt if the first and the last ids have more rows than another, with keys of their own", async () => {
-    const { traffic } = await consume((id, at) => (at === 15 ? [{ id }] : [{ id }, { id }]));
-    await expect(settled(traffic.stop(SHORT))).rejects.toMatchObject(
-      failure(
-        "INVALID_ARGUMENT",
-        "2 different rows in the sink and others only 1. Pass recordsPerSend",
-      ),
+  test.for<[string, ((at: number) => boolean) | undefined]>([
+    ["an undisturbed id lacks a row", (at) => at < 2],
+    ["the cluster has no audit", undefined],
+  ])("is a question if %s", async ([, isDisturbed]) => {
+    const { traffic } = await consume(
+      (id, at) => (at === 2 ? [debit(id)] : [debit(id), credit(id)]),
+      isDisturbed,
     );
+    const stopping = traffic.stop();
+    expect(await settle(stopping)).toBeLessThan(10_000);
+    await expect(stopping).rejects.toMatchObject(ASKS);
   });
 
-  test.for<[string, (at: number) => boolean]>([
-    ["one of the first ids lacks a row", (at) => at === 2],
-    ["all the first ids lack a row", (at) => at < 15],
-  ])("is not rounded down if %s", async ([, lacksCredit]) => {
-    const { traffic } = await consume((id, at) =>
-      lacksCredit(at) ? [debit(id)] : [debit(id), credit(id)],
+  test("is a question if each id is disturbed", async () => {
+    const { traffic } = await consume(
+      (id) => [debit(id)],
+      () => true,
     );
-    await expect(settled(traffic.stop())).rejects.toMatchObject(
-      failure(
-        "INVALID_ARGUMENT",
-        "2 different rows in the sink and others only 1. Pass recordsPerSend",
-      ),
+    await expect(settled(expect(traffic).toHaveNoDataLoss()!)).rejects.toThrow(
+      /none shows how many rows .* Pass recordsPerSend/,
     );
   });
 
@@ -197,15 +202,16 @@ describe("the number of rows for each send", () => {
     expect(await settled(traffic.stop(), { 5000: () => (state.rows = rows) })).toMatchObject(CLEAN);
   });
 
-  test.for<[number, "ledger"?]>([[3], [15], [15, "ledger"], [30]])(
-    "stays 1 if the first %d ids are redelivered, to another host",
+  test.for<[number, "ledger"?]>([[3], [29], [15, "ledger"]])(
+    "stays 1 if the first %d ids are redelivered, and get another row",
     async ([count, sink]) => {
-      const attemptsOf: RowsOf = (id) => [
-        { id, host: "alpha", attempt: 1 },
-        { id, host: "beta", attempt: 2 },
-      ];
       const { traffic, ids } = await consume(
-        (id, at) => attemptsOf(id, at).slice(0, at < count ? 2 : 1),
+        (id, at) =>
+          [
+            { id, attempt: 1 },
+            { id, attempt: 2 },
+          ].slice(0, at < count ? 2 : 1),
+        (at) => at < count,
         sink,
       );
       expect(await settled(traffic.stop())).toMatchObject({
@@ -214,6 +220,45 @@ describe("the number of rows for each send", () => {
       });
     },
   );
+});
+
+describe("a row that differs from the others", () => {
+  /** Runs the matcher on ten ids. Those at `odd` have the second of the rows, and the audit calls those at `harmed` so. */
+  async function match(rows: [object, object], odd: number[], harmed: number[]) {
+    const audits = auditsOf({ ...auditReport(), trafficIds: { harmed, disturbed: harmed } });
+    const { traffic, state, ids } = await sendAndConsume({}, audits);
+    state.rows = ids.map((id, at) => ({ id, ...rows[odd.includes(at) ? 1 : 0] }));
+    return settled(expect(traffic).toHaveNoDataLoss()!);
+  }
+
+  test.for<[object, object]>([
+    [{ status: "billed" }, { status: "failed" }],
+    [{ ok: true }, { ok: false }],
+    [{ code: 200 }, { code: 500 }],
+    [{ invoice: 7 }, { invoice: null }],
+    [{}, { error: "timeout" }],
+  ])("is a question if only harmed ids have it: %j and %j", async (rows) => {
+    await expect(match(rows, [0, 1], [0, 1, 2])).rejects.toThrow(
+      /For 2 of 10 ids.*report a failure/,
+    );
+    vi.useRealTimers();
+    await expect(match(rows, [4], [4, 5])).rejects.toThrow("report a failure");
+  });
+
+  test.for<[string, number[], number[]]>([
+    ["no id is harmed", [4], []],
+    ["an unharmed id has one like it", [4, 7], [4]],
+    ["the harmed ids have none", [7], [4]],
+  ])("is an arrival if %s", async ([, odd, harmed]) => {
+    await expect(
+      match([{ status: "approved" }, { status: "review" }], odd, harmed),
+    ).resolves.toBeUndefined();
+  });
+
+  test("is an arrival if it differs only in a time", async () => {
+    const rows = [{ at: "2030-01-01 10:00:07" }, { at: "2029-12-31 23:59:59" }] as const;
+    await expect(match([...rows], [0, 1], [0, 1])).resolves.toBeUndefined();
+  });
 });
 
 describe("an id that the sink lacks", () => {
@@ -448,33 +493,32 @@ describe("a sink that cannot be compared", () => {
 });
 
 /** Returns the audits of a cluster that has these topics. Each resolves with the report, or rejects with the error. */
-function auditsOf(result: AuditReport | Error = auditReport(), topics = ["orders"]) {
+function auditsOf(result: AuditReport | Error = auditReport()) {
   return {
+    watches: new Set<never>(),
     audits: {
       begin: () => Promise.resolve({ startMs: 0, faultIds: [] }),
       record: vi.fn(() => Promise.resolve()),
       run: () => (result instanceof Error ? Promise.reject(result) : Promise.resolve(result)),
       diagnoseFetches: () => Promise.resolve(["Node 1 has had no Fetch request."]),
-      listTopics: () => Promise.resolve(topics),
     },
   };
 }
 
 describe("the ids that were committed before their output", () => {
   /** Returns the number that the audits get, if the last three rows come `lagMs` after the group has committed them. */
-  async function countAfter(
-    lagMs: number,
-    overrides: Partial<TrafficCluster> = {},
-    topics?: string[],
-  ) {
-    const { audits } = auditsOf(undefined, topics);
+  async function countAfter(lagMs: number, overrides: Partial<TrafficCluster> = {}) {
+    const { audits } = auditsOf();
     const { traffic, state, ids } = await sendAndConsume({}, { audits, ...overrides });
     state.rows = ids.slice(0, -3);
     setTimeout(() => (state.rows = ids), lagMs);
     expect(await settled(traffic.stop())).toMatchObject(CLEAN);
-    expect(audits.record).toHaveBeenCalledOnce();
-    return (audits.record.mock.lastCall as unknown as [{ earlyCommitCount: number }])[0]
-      .earlyCommitCount;
+    return lackingIn(audits).length;
+  }
+  function lackingIn({ record }: ReturnType<typeof auditsOf>["audits"]): string[] {
+    expect(record).toHaveBeenCalledOnce();
+    const [{ lacks = [] }] = record.mock.lastCall as unknown as [InputOf<"recordTraffic">];
+    return lacks.flatMap(({ ids }) => ids);
   }
   const groupsAt = (...offsets: number[]) => ({
     readGroups: () =>
@@ -502,7 +546,7 @@ describe("the ids that were committed before their output", () => {
     await vi.advanceTimersByTimeAsync(1_900);
     setTimeout(() => (state.rows = ids), 50);
     await settled(traffic.stop());
-    expect(audits.record).toHaveBeenCalledWith({ topic: "orders", earlyCommitCount: 3 });
+    expect(lackingIn(audits)).toEqual(ids.slice(-3));
   });
 
   test("are only those that every group has committed", async () => {
@@ -511,13 +555,30 @@ describe("the ids that were committed before their output", () => {
     expect(await countAfter(2_000, { readGroups })).toBe(1);
   });
 
-  test("are not counted after a kill of the consumer", async () => {
-    let crashCount = 5;
-    expect(await countAfter(2_000, { countCrashes: () => crashCount++ })).toBe(0);
+  test("are none if the group that writes the sink joins only later", async () => {
+    const readGroups = () =>
+      groupsAt(...(performance.now() > 3_000 ? [10, 10] : [10])).readGroups();
+    expect(await countAfter(3_000, { readGroups })).toBe(0);
   });
 
-  test("are not counted if another topic has the ids and a group", async () => {
-    expect(await countAfter(2_000, {}, ["orders", "enriched"])).toBe(0);
+  test("are counted long before the stop, and a failed reading is ignored", async () => {
+    const { audits, watches } = auditsOf();
+    const sink = vi
+      .fn((): unknown[] => state.rows)
+      .mockImplementationOnce(() => {
+        throw new Error("The database is down.");
+      });
+    const { traffic, state, ids } = await sendAndConsume({ sink }, { audits, watches });
+    [state.rows, state.committed] = [ids.slice(0, -3), 8];
+    await vi.advanceTimersByTimeAsync(2_000);
+    state.committed = 10;
+    await vi.advanceTimersByTimeAsync(2_000);
+    state.rows = ids;
+    await vi.advanceTimersByTimeAsync(20_000);
+    // One reading follows each commit.
+    expect(sink.mock.calls.length).toBeLessThanOrEqual(3);
+    expect(await settled(traffic.stop())).toMatchObject(CLEAN);
+    expect(lackingIn(audits)).toEqual(ids.slice(-3));
   });
 });
 
@@ -685,6 +746,13 @@ describe("the matcher", () => {
     expect(message).toMatch(/^3 lost and 1 likely lost and 2 outstanding of 10 /);
     expect(message).toContain("has not waited any longer for 2 more ids");
     expect(message).not.toContain("stalled");
+  });
+
+  test("goes on waiting after a lost output, which an uncommitted input writes again", async () => {
+    const { traffic, state, ids } = await sendAndConsume({}, auditWith([lost]));
+    Object.assign(state, { rows: ids.slice(0, 5), committed: 5 });
+    setTimeout(() => Object.assign(state, { rows: ids, committed: 10 }), 20_000);
+    expect(await messageOf(expect(traffic).toHaveNoDataLoss())).toMatch(/^All 10 .* have arrived/);
   });
 
   test("prints a likely loss once, and passes if the record arrives after all", async () => {

@@ -28,7 +28,6 @@ export function start(
   const cluster: TrafficCluster = {
     closed: closed.signal,
     faults: [],
-    countCrashes: () => 0,
     readIds: (_topic, { offset }) => Promise.resolve(pageOf(stored, offset)),
     readGroups: () => Promise.resolve([]),
     partitionsOf: () => Promise.resolve([{ leader: 1, logEndOffset: stored.length }]),
@@ -54,7 +53,7 @@ export function pageOf(stored: readonly Stored[], from: number): IdPage {
       partition: 0,
       offset: from + index,
       text: inspect({ key, value }, { breakLength: Infinity }),
-      content: fields.join("\n"),
+      texts: fields.map((field) => field?.toString() ?? ""),
       ...findIds(fields),
     };
   });

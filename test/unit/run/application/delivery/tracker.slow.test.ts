@@ -285,7 +285,12 @@ describe("the form of an output", () => {
     await pollLater();
     append({ kind: "step-begin", names: ["leader-crash"] });
     appendFileSync(path, `${late}\n`);
-    return (await finalSink()).gaps;
+    return distinct((await finalSink()).gaps);
+  }
+
+  /** Outputs that differ in several ways have a gap for each. */
+  function distinct<Gap>(gaps: readonly Gap[]): Gap[] {
+    return [...new Map(gaps.map((gap) => [JSON.stringify(gap), gap])).values()];
   }
 
   /** Returns the early outputs of k1 and k3, and the late one of k2. */
@@ -316,21 +321,9 @@ describe("the form of an output", () => {
     expect(gaps).toMatchObject([{ kind: "new-form", inputs: [2] }]);
   });
 
-  test("leaves out the words of an id", async () => {
-    const { accept, append, print, poll, finalSink } = await prepare({
-      accepted,
-      expect: ["stdout:done (.*)"],
-    });
-    accept("alpha:1", "alpha:2", "beta:1");
-    for (const id of ["alpha:1", "alpha:2"]) print(`done ${id}`);
-    await poll();
-    append({ kind: "step-begin", names: ["application-crash"] });
-    print("done beta:1");
-    expect((await finalSink()).gaps).toEqual([]);
-  });
-
-  test("is no gap if all early rows have changed since", async () => {
-    expect(await gapsOfRows("exec:cat ", ["new", "new"], ["done", "done", "done"])).toEqual([]);
+  test("is a gap of the early inputs too if their rows have changed since, so that the audit excuses it", async () => {
+    const gaps = await gapsOfRows("exec:cat ", ["new", "new"], ["done", "done", "done"]);
+    expect(gaps.map((gap) => "inputs" in gap && gap.inputs)).toEqual([[0, 1, 2]]);
   });
 
   test.for([
@@ -357,8 +350,8 @@ describe("the form of an output", () => {
   });
 
   test.for(["file:", "exec:cat "])("is a gap in %s if it is new", async (kind) => {
-    const late = "ERROR gave up on k2\nbilled order k3";
-    expect(await gapsOf("billed order k1", late, { expect: [kind + path] })).toEqual([
+    const [early, late] = forms("billed order ID", "ERROR gave up on ID");
+    expect(await gapsOf(early, late, { expect: [kind + path] })).toEqual([
       {
         kind: "new-form",
         inputs: [1],
@@ -368,27 +361,15 @@ describe("the form of an output", () => {
     ]);
   });
 
-  test("ends where a fed id stands as its UUID", async () => {
-    const lines: string[] = [];
-    const { tracker, append, pollLater, finalSink } = await prepare(
-      { feed: "stdin", value: "{uuid}", expect: [`file:${path}`] },
-      (line) => Promise.resolve(lines.push(line) > 0),
-    );
-    tracker.pauseFeed(true);
-    tracker.startFeed();
-    await tracker.feedControl!.send([null, null, null]);
-    appendFileSync(path, `billed ${lines[0]} to alice\n`);
-    await pollLater();
-    append({ kind: "step-begin", names: ["leader-crash"] });
-    appendFileSync(path, `ERROR ${lines[1]}\nbilled ${lines[2]} to bob\n`);
-    expect((await finalSink()).gaps).toMatchObject([{ kind: "new-form", inputs: [1] }]);
-  });
-
   test.for<[string, string, string, DeliveryOptions?]>([
-    ["among bare ids", "k1", "failed:k2"],
-    ["among JSON lines", '{"id":"k1"}', "[ERROR] id k2"],
-    ["after a time", "2026-01-05T13:00:00Z k1", "2026-01-05T13:00:09Z FAILED k2"],
-    ["in place of a second output", "got k1\npaid k1", "got k2\nlost k2", { outputsPerInput: [2] }],
+    ["among bare ids", ...forms("ID", "failed:ID")],
+    ["among JSON lines", ...forms('{"id":"ID"}', "[ERROR] id ID")],
+    ["after a time", ...forms("2026-01-05T13:00:00Z ID", "2026-01-05T13:00:09Z FAILED ID")],
+    [
+      "in place of a second output",
+      ...forms("got ID\npaid ID", "got ID\nlost ID"),
+      { outputsPerInput: [2] },
+    ],
     [
       "in a JSON value",
       ...forms('{"order":"ID","status":"billed"}', '{"order":"ID","status":"failed"}'),
@@ -407,39 +388,36 @@ describe("the form of an output", () => {
       ...forms("ID 1 ok\nID 2 ok", "ID 1 ok\nID 2 no"),
       { outputsPerInput: [2] },
     ],
-    ["without an output before the first fault", "", "billed k1\nERROR k2\nbilled k3"],
+    [
+      "in a boolean",
+      ...forms('{"id":"ID","ok":true,"new":false}', '{"id":"ID","ok":false,"new":true}'),
+    ],
+    ["in a number", ...forms("ID|200", "ID|500")],
+    [
+      "with a null in place of a value",
+      '{"id":"k1","n":1}\n{"id":"k3","n":2}',
+      '{"id":"k2","n":null}',
+    ],
+    ["with a further field", ...forms('{"id":"ID"}', '{"id":"ID","error":"timeout"}')],
   ])("is a gap %s", async ([, early, late, options]) => {
     expect(await gapsOf(early, late, options)).toMatchObject([{ kind: "new-form", inputs: [1] }]);
   });
 
   test.for<[string, string, string, DeliveryOptions?]>([
-    ["the input has an output too", "billed k1", "retrying k2\nbilled k2"],
-    ["numbers differ", "[worker-1] 7,2.5 billed k1", "[worker-12] 1,200,-3 billed k2"],
-    ["times differ", "Sun Jan 31 11:59 PM (9 ms) billed k1", "Mon Feb 1 12:00 AM (2 s) billed k2"],
-    ["a hash has no digit", "3fa9c0d1|k1", "fadebeca|k2"],
-    ["one early output cannot show that a word is fixed", "k1 alice", "k2 bob"],
-    ["early outputs differ in that word", "k1 paid by alice\nk3 paid by bob", "k2 paid by carol"],
-    ["an attempt's number differs", ...forms("ID paid, attempt 1", "ID paid, attempt 2")],
+    ["the input has an output too", ...forms("billed ID", "could not bill ID\nbilled ID")],
     [
-      "a host differs",
-      ...forms('{"id":"ID","hostName":"alpha.local"}', '{"id":"ID","hostName":"beta"}'),
+      "times differ",
+      ...forms("2026-01-31 23:59:59 1769903999 ID", "2026-02-01 00:00:01 1769904001 ID"),
     ],
-    ["an instance differs", ...forms("instance=alpha paid ID", "instance=beta paid ID")],
-    ["a constant differs", ...forms('["ID",true,null]', '["ID",false,"retried"]')],
-    ["a field is optional", '{"id":"k1","coupon":"x"}\n{"id":"k3"}', '{"id":"k2","note":"late"}'],
+    ["early outputs differ in that word", "k1 paid by alice\nk3 paid by bob", "k2 paid by carol"],
+    ["a field is optional", '{"id":"k1","coupon":"x"}\n{"id":"k3"}', '{"id":"k2","coupon":"y"}'],
+    ["an array is longer", ...forms('{"id":"ID","sizes":[1]}', '{"id":"ID","sizes":[1,2,3]}')],
     [
       "kinds change their order",
       ...forms("ID held\nID paid", "ID paid\nID held"),
       { outputsPerInput: [2] },
     ],
     ["an output is missing", ...forms("ID held\nID paid", "ID held"), { outputsPerInput: [2] }],
-    [
-      "one output is enough",
-      ...forms("ID held\nID paid", "ID held"),
-      { outputsPerInput: ["varies"] },
-    ],
-    ["a batch is larger", "billed k1", "billed k2, and k3"],
-    ["it is JSON", '{"id":"k1"}', '{"retried":true,"id":"k2"}'],
     ["a second output is slow", "got k1", "paid k1", { outputsPerInput: [2] }],
     ["idAt selects it", "new k1", "updated k2", { idAt: [String.raw`pattern: (\S+)`] }],
   ])("is no gap if %s", async ([, early, late, options]) => {

@@ -117,3 +117,12 @@ test("the file of a plan may begin with a BOM, and must be UTF-8", () => {
   writeFileSync(path, JSON.stringify({ ...plan, steps: [{ scenario: "é" }] }), "latin1");
   expect(() => configOf({ command, plan: path })).toThrow(/Cannot read .*utf-8/);
 });
+
+test.for([
+  [undefined, true],
+  [["quick"], true],
+  [["all"], true],
+  [["lost-ack"], false],
+] as const)("with the faults %j, an unnamed server is a risk: %s", ([faults, isRisk]) => {
+  expect(configOf({ command, faults }).coversServers).toBe(isRisk);
+});

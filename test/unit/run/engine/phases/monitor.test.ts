@@ -13,6 +13,7 @@ test("syncDelivery waits for a poll that began after the call and may not lag", 
       names: [],
       instanceAt: () => expect.unreachable(),
       servers: () => Promise.resolve([]),
+      unixServers: () => Promise.resolve([]),
     },
     ownPorts: () => [],
     tracker: {

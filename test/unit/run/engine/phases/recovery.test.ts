@@ -30,7 +30,12 @@ test("the waits that a scenario begins together take turns", async () => {
     groups: none,
     transactionalIds: none,
   };
-  const wait = () => recovery.waitUntilServed(held as HeldRequest, 0, new AbortController().signal);
+  const wait = () =>
+    recovery.waitUntilServed(
+      held as HeldRequest,
+      { downMs: 0, led: [] },
+      new AbortController().signal,
+    );
   expect(await Promise.all([wait(), wait()])).toEqual([true, true]);
 });
 

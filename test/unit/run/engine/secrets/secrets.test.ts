@@ -148,6 +148,7 @@ test("hides a secret in each place where a report names the subject of a risk", 
     doubts: [risk],
     risks: [risk],
     allowed: ["min-isr-1:replies-hunter22"],
+    tested: ["committed-without-output:replies-hunter22"],
   };
   const redacted = redactReport(report as AuditReport, redact);
   expect(JSON.stringify(redacted)).not.toContain("hunter22");
