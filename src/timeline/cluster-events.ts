@@ -93,7 +93,12 @@ export class ClusterState {
     else if (event.kind === "node-add") this.nodeIds.push(event.nodeId);
     else if (event.kind === "topics-lost") this.topicLosses.push(event);
     else if (event.kind === "traffic-end")
-      this.traffics = [...this.traffics.filter(({ startMs }) => startMs !== event.startMs), event];
+      this.traffics = [
+        ...this.traffics.filter(
+          ({ startMs }) => startMs === undefined || startMs !== event.startMs,
+        ),
+        event,
+      ];
     else if (event.kind === "user-configs")
       this.userConfigs = event.configs.filter((each) => this.userConfigs?.includes(each) ?? true);
     else this.hasEnded = true;

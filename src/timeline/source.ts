@@ -134,6 +134,8 @@ export interface RecordedTraffic {
   readonly startMs?: number;
   /** Its topic, its sink, and each other topic that was sent one of its ids. */
   readonly topics?: readonly string[];
+  /** The number of records that each id must have in its sink, or 1 if that varies. */
+  readonly rowCount?: number;
   readonly lacks?: readonly RecordedLack[];
 }
 

@@ -1,5 +1,6 @@
 // Decides which inputs were committed before their output, and whether a kill has shown that the application stores them.
-import { commitPast } from "../evidence/consumers.ts";
+import type { Attempt } from "../evidence/histories.ts";
+import { commitPast, type GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type IdSearch, idHistoriesOf } from "../evidence/id-histories.ts";
 import { searchFor } from "../evidence/traffic-ids.ts";
@@ -34,19 +35,25 @@ export function findEarlyInputs(
 ): EarlyInputs {
   const { logs, consumers, transactions } = evidence;
   const [counts, survived] = [new Map<string, number>(), new Set<string>()];
-  const progress = new Map(logs.all.map((log) => [log, consumers.progressOn(log, transactions)]));
+  const progress = new Map<LogIndex | undefined, GroupProgress[]>(
+    logs.all.map((log) => [log, consumers.progressOn(log, transactions)]),
+  );
   const byInput = Map.groupBy(lacks, ({ input }) => input);
+  const commitsPast = ({ send, index }: Attempt, timeMs: number) =>
+    (progress.get(logs.of(send)) ?? [])
+      .flatMap((each) => commitPast(each, send.baseOffset + index) ?? [])
+      .filter((commit) => commit.timeMs <= timeMs);
   for (const [input, { attempts }] of idHistoriesOf(evidence, search, [...byInput.keys()])) {
     const [first, ...later] = attempts.filter(({ send }) => send.baseOffset >= 0);
     const log = first && logs.of(first.send);
     if (first === undefined || log === undefined) continue;
-    const offset = first.send.baseOffset + first.index;
     for (const { timeMs, wasKilledOn } of byInput.get(input) ?? []) {
-      const written = later.flatMap(({ send }) => (send.resultMs <= timeMs && logs.of(send)) || []);
-      if (isOutput(evidence, written, sinks)) continue;
-      const commits = (progress.get(log) ?? [])
-        .flatMap((each) => commitPast(each, offset) ?? [])
-        .filter((commit) => commit.timeMs <= timeMs);
+      // Another record in the input's own topic counts only until it is committed too.
+      const written = later
+        .filter((each) => each.send.resultMs <= timeMs)
+        .filter((each) => each.send.topic !== log.topic || commitsPast(each, timeMs).length === 0)
+        .flatMap(({ send }) => logs.of(send) ?? []);
+      const commits = isOutput(evidence, written, sinks) ? [] : commitsPast(first, timeMs);
       if (commits.some(({ clientId }) => wasKilledOn?.(log, clientId))) survived.add(log.topic);
       if (commits.length > 0 && !wasKilledOn)
         counts.set(log.topic, counts.getOrInsert(log.topic, 0) + 1);
@@ -68,7 +75,7 @@ function isOutput({ consumers }: Evidence, written: readonly LogIndex[], sinks: 
 /** Applies `findEarlyInputs` to what a traffic has reported. */
 export function earlyInputsOf(
   evidence: Evidence,
-  { lacks = [], sinkTopic }: RecordedTraffic,
+  { lacks = [], sinkTopic, rowCount = 1 }: RecordedTraffic,
 ): EarlyInputs {
   const ids = [...new Set(lacks.flatMap((each) => each.ids))];
   const inputs = new Map(ids.map((id, input) => [id, input]));
@@ -80,6 +87,6 @@ export function earlyInputsOf(
     })),
   );
   return findEarlyInputs(evidence, searchFor(ids), numbered, [
-    { topic: sinkTopic, requiredCount: 1 },
+    { topic: sinkTopic, requiredCount: rowCount },
   ]);
 }

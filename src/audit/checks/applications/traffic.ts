@@ -63,8 +63,8 @@ export function judgeTrafficIds(
       new Set(history.attempts.map(({ identity }) => identity)).size < history.copies.length ||
       redeliveriesOf(evidence, history, null).length > 0,
   );
-  const harmed = findHarmed(evidence, histories, { isBlind });
-  return { harmed: [...harmed], disturbed: disturbed.map(([input]) => input) };
+  const harm = findHarmed(evidence, histories, { isBlind });
+  return { ...harm, disturbed: disturbed.map(([input]) => input) };
 }
 
 function factsOf({ topic, sinkTopic, sends }: TrafficCount): (RunFact & { timeMs?: number })[] {

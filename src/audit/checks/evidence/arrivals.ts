@@ -257,11 +257,11 @@ export class Arrivals implements IdSearch {
         !deliveries.isComplete((each) => (each === sink ? 0 : each.finalCount(input))),
     );
     const histories = [...idHistoriesOf(this.#evidence, this, all)];
-    const harmed = findHarmed(this.#evidence, histories, {
+    const harm = findHarmed(this.#evidence, histories, {
       acceptedMs: deliveries.acceptedMs,
       isBlind: hasCallsWithoutId(this.#evidence, histories),
     });
-    const doubted = forms.filter((form) => isDoubted(new Set(form.inputs), all, harmed));
+    const doubted = forms.filter((form) => isDoubted(new Set(form.inputs), all, harm));
     const inputs = new Set(all).intersection(new Set(doubted.flatMap((form) => form.inputs)));
     if (doubted[0])
       this.gaps.push({ sink: sink.name, gap: { ...doubted[0], inputs: [...inputs] } });

@@ -1,5 +1,6 @@
 // Finds the inputs whose processing a fault may have harmed. Only their outputs are doubted, and only the others show what is normal.
 import { hasFailed } from "../processes/calls.ts";
+import type { JudgedIds } from "../results/types.ts";
 import { commitPast } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdHistory } from "./id-histories.ts";
@@ -8,6 +9,7 @@ import type { IdHistory } from "./id-histories.ts";
 interface Path {
   readonly input: number;
   readonly wasInFault: boolean;
+  readonly wasAtRestart: boolean;
   /** Whether it was done before the first fault. */
   readonly isEarly: boolean;
   /** The topics and the operations of dependencies that have taken it. */
@@ -24,22 +26,22 @@ export function findHarmed(
   evidence: Evidence,
   histories: Iterable<readonly [number, IdHistory]>,
   { acceptedMs = [], isBlind }: { acceptedMs?: readonly number[]; isBlind: boolean },
-): Set<number> {
+): Omit<JudgedIds, "disturbed"> {
   const paths = pathsOf(evidence, histories, acceptedMs);
   const early = paths.filter(({ isEarly }) => isEarly);
   const others = early.length > 0 ? early : paths.filter(({ wasInFault }) => !wasInFault);
   const usual = [...new Set(others[0]?.hops)].filter((hop) =>
     others.every(({ hops }) => hops.includes(hop)),
   );
-  const harmed = new Set<number>();
+  const harmed: number[] = [];
   let isHarmed = false;
   for (const { input, wasInFault, hops } of paths) {
     // A fault lasts until an input is complete again, because a circuit breaker outlasts it.
     const isLacking: boolean = (wasInFault || isHarmed) && usual.some((hop) => !hops.includes(hop));
     isHarmed = isLacking || (wasInFault && isBlind);
-    if (isHarmed) harmed.add(input);
+    if (isHarmed) harmed.push(input);
   }
-  return harmed;
+  return { harmed, atRestart: paths.flatMap((path) => (path.wasAtRestart ? path.input : [])) };
 }
 
 function pathsOf(
@@ -59,9 +61,13 @@ function pathsOf(
     const committedMs = commitsMs.length === 0 ? Infinity : Math.max(...commitsMs);
     const endMs = activity.arrivalsMs.get(input) ?? committedMs;
     const before = source.faults.filter((fault) => fault.startMs <= endMs);
+    const during = before.filter((fault) => (fault.endMs ?? Infinity) >= startMs);
     return {
       input,
-      wasInFault: before.some((fault) => (fault.endMs ?? Infinity) >= startMs),
+      wasInFault: during.length > 0,
+      wasAtRestart: during.some(({ kind }) =>
+        ["application-crash", "application-restart"].includes(kind),
+      ),
       isEarly: before.length === 0,
       hops: [
         ...stored.map(({ send }) => send.topic),

@@ -49,19 +49,20 @@ export class OutputForms {
 
 /**
  * Whether a deviation is doubted, because no unharmed input has it. `all` are the inputs in their order. One that directly
- * follows a harmed one with the deviation shows nothing, because a failure can outlast its fault. The last one does, because a
- * value such as a pid changes for good.
+ * follows a harmed one with the deviation shows nothing, because a failure can outlast its fault. That does not hold after a
+ * restart (`atRestart`), which changes a value such as a pid for good.
  */
-export function isDoubted<Input>(
-  deviating: ReadonlySet<Input>,
-  all: readonly Input[],
-  harmed: ReadonlySet<Input>,
+export function isDoubted(
+  deviating: ReadonlySet<number>,
+  all: readonly number[],
+  harm: { readonly harmed: readonly number[]; readonly atRestart: readonly number[] },
 ): boolean {
+  const [harmed, atRestart] = [new Set(harm.harmed), new Set(harm.atRestart)];
   let isFailing = false;
   for (const input of all) {
-    const mayFollow: boolean = isFailing && input !== all.at(-1);
-    isFailing = deviating.has(input) && (harmed.has(input) || mayFollow);
-    if (deviating.has(input) && !isFailing) return false;
+    if (!deviating.has(input)) isFailing = false;
+    else if (harmed.has(input)) isFailing ||= !atRestart.has(input);
+    else if (!isFailing) return false;
   }
   return all.some((input) => deviating.has(input));
 }
@@ -76,12 +77,13 @@ function formOf(texts: OutputText) {
         visit(each, Array.isArray(value) ? path : `${path}/${key}`);
       return;
     }
-    const words =
-      (typeof value === "string" ? value : JSON.stringify(value))
-        .replaceAll(TIME, "0")
-        .match(TOKEN) ?? [];
-    fields.push(...(path.includes("/") ? [path] : words.map((_, at) => `${path}#${at}`)));
-    values.push(...words.map((word) => `${path}=${word}`));
+    const text = (typeof value === "string" ? value : JSON.stringify(value)).replaceAll(TIME, "0");
+    const words = text.match(TOKEN) ?? [];
+    const isField = path.includes("/");
+    fields.push(...(isField ? [path] : words.map((_, at) => `${path}#${at}`)));
+    if (isField) values.push(`${path}=${text}`);
+    // A message may have the id among its words.
+    if (!isField || words.length > 1) values.push(...words.map((word) => `${path}~${word}`));
   };
   // The bytes of binary data can look like words.
   for (const [index, text] of texts.entries())

@@ -94,6 +94,8 @@ export interface TrafficTopics {
 export interface JudgedIds {
   /** Those whose rows may report a failure. */
   readonly harmed: readonly number[];
+  /** Those that were in progress when a fault restarted the application. */
+  readonly atRestart: readonly number[];
   /** Those that were delivered again or met a failed write, so that they do not show the number of rows. */
   readonly disturbed: readonly number[];
 }

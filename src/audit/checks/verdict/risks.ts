@@ -207,7 +207,9 @@ function madeUnsafe(code: UnsafeTopic["risk"], { evidence, usages }: Facts): str
 
 /** Whether a traffic has counted the records of a topic, and no leader has changed under later writes. */
 function isCounted({ source, producers, logs, cluster }: Evidence, topic: string): boolean {
-  const timeMs = source.traffics.findLast(({ topics }) => topics?.includes(topic))?.timeMs;
+  const timeMs = source.traffics.findLast((each) =>
+    (each.topics ?? [each.topic, each.sinkTopic]).includes(topic),
+  )?.timeMs;
   if (timeMs === undefined) return false;
   return (
     producers.all().every((each) => each.topic !== topic || each.lastSendMs <= timeMs) ||

@@ -142,7 +142,7 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
   risks: z.array(doubt).optional().describe("The risks that the option allow lacks"),
   allowed: texts.optional().describe("The risks that the option allow has matched"),
   trafficIds: z
-    .object({ harmed: z.array(z.int()), disturbed: z.array(z.int()) })
+    .object({ harmed: z.array(z.int()), atRestart: z.array(z.int()), disturbed: z.array(z.int()) })
     .optional()
     .describe(
       "Only from audit-traffic: the positions of the ids that a fault has harmed or disturbed",

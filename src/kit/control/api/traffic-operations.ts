@@ -44,6 +44,9 @@ export const TRAFFIC_OPERATIONS = {
     summary: "Tell later audits that a traffic has counted its records in its topic or its sink",
     input: input({
       ...traffic,
+      rowCount: count
+        .optional()
+        .describe("The number of records that each id must have in the sink"),
       lacks: z
         .array(lack)
         .optional()

@@ -501,7 +501,9 @@ export class Cluster {
   }
 
   async #play(name: ScenarioName, options: ScenarioOptions): Promise<ScenarioResult> {
-    return await playScenario(this.#connection, name, checked(options), [...this.#watches]);
+    // An earlier test on this cluster may have failed before it stopped its traffic.
+    const watches = [...this.#watches].filter(({ consumers }) => !consumers.hasEnded);
+    return await playScenario(this.#connection, name, checked(options), watches);
   }
 
   /** Ends all scenarios before their next fault, and resolves when the one in progress has restored the cluster. */

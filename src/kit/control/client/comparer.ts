@@ -88,14 +88,18 @@ export class Comparer {
     return (await tallyOf(this.#sinkOf(this.#topic.name), this.#sends, options)).tally;
   }
 
-  /** Returns the ids that were committed before the sink had them. `timeOf` converts a time to the cluster's clock. */
+  /** Returns the ids that were committed before the sink had their rows. `timeOf` converts a time to the cluster's clock. */
   async lacksOf(
     { lost, waiting = [] }: Outcome,
     timeOf: (timeMs: number) => number,
     options: WaitOptions,
-  ): Promise<RecordedLack[]> {
+  ): Promise<{ readonly rowCount: number; readonly lacks: RecordedLack[] | undefined }> {
     const absent = new Set([...lost, ...waiting]);
-    return (await this.watch?.early.report(() => this.#readTopic(options), absent, timeOf)) ?? [];
+    const { recordsPerSend = this.rows?.count } = this.#sends;
+    return {
+      rowCount: typeof recordsPerSend === "number" ? recordsPerSend : 1,
+      lacks: await this.watch?.early.report(() => this.#readTopic(options), absent, timeOf),
+    };
   }
 
   async compare({

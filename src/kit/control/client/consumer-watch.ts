@@ -42,6 +42,12 @@ export class ConsumerWatch {
     return [...this.#commits.keys()];
   }
 
+  /** Whether each consumer that was seen has left its group, as at the end of its test. */
+  get hasEnded(): boolean {
+    const { views = [] } = this.#readings.at(-1) ?? {};
+    return this.#commits.size > 0 && views.length > 0 && views.every((each) => !each.hasMembers);
+  }
+
   /** Reads the groups. `inTopic` reveals those that have come and gone between two readings, or that assign partitions themselves. */
   async update(inTopic?: IdTally): Promise<readonly TopicGroup[]> {
     const views = await this.#readGroups();

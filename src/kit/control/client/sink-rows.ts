@@ -17,7 +17,8 @@ const MAX_SHOWN_LENGTH = 200;
 export class SinkRows {
   readonly #sink: Sink;
   readonly #sends: Sends;
-  #count = 1;
+  /** The number of rows that was last learned. */
+  count = 1;
   /** The trusted ids that had fewer rows than others in the last reading, with that number. Their rest may be in flight. */
   #short = new Map<string, number>();
 
@@ -41,13 +42,13 @@ export class SinkRows {
     // While an id has no row at all, the sink is still filling, or has a loss whatever the number is.
     const isFilling = counts.delete(0);
     this.#short.clear();
-    if (isFilling && !isFinal) return this.#count;
+    if (isFilling && !isFinal) return this.count;
     const disturbed = new Set(counts.size > 1 ? (await judge())?.disturbed : []);
     const trusted = all.filter(([, count], index) => count > 0 && !disturbed.has(index));
     if (trusted.length === 0 && !isFilling) throw this.#askForCount();
-    this.#count = Math.max(1, ...new Set(trusted.map(([, count]) => count)));
-    if (!isFilling) this.#short = new Map(trusted.filter(([, count]) => count < this.#count));
-    return this.#count;
+    this.count = Math.max(1, ...new Set(trusted.map(([, count]) => count)));
+    if (!isFilling) this.#short = new Map(trusted.filter(([, count]) => count < this.count));
+    return this.count;
   }
 
   /** Throws if a trusted id with fewer rows is among those that the wait has given up. */
@@ -68,13 +69,14 @@ export class SinkRows {
     const references = early.length >= REFERENCES.min ? early : ids.filter((id) => !harmed.has(id));
     const forms = new OutputForms(references.map(outputsOf));
     const deviationsOf = (id: string): string[] =>
-      forms.deviationsOf(outputsOf(id), expectedCountOf(id, recordsPerSend ?? this.#count));
+      forms.deviationsOf(outputsOf(id), expectedCountOf(id, recordsPerSend ?? this.count));
     const names = new Set([...harmed].flatMap(deviationsOf));
     const deviations = names.size === 0 ? [] : ids.map(deviationsOf);
     const show = (id = "") => outputsOf(id).at(-1)?.join(" ").trim().slice(0, MAX_SHOWN_LENGTH);
     for (const name of names) {
-      const deviating = ids.filter((_, index) => deviations[index]?.includes(name));
-      if (!isDoubted(new Set(deviating), ids, harmed)) continue;
+      const positions = [...ids.keys()].filter((at) => deviations[at]?.includes(name));
+      if (!isDoubted(new Set(positions), [...ids.keys()], judged)) continue;
+      const deviating = positions.map((at) => ids[at]);
       throw new ClusterError(
         "INVALID_STATE",
         `For ${deviating.length} of ${ids.length} ids, ${this.#sink.name} has ${show(deviating[0])} or the like in place of a row such as ${show(references[0])}. ` +
@@ -100,11 +102,11 @@ export class SinkRows {
     const reason =
       minCount === undefined
         ? `each id was delivered again or met a failed write, so none shows how many rows an id has in ${name}`
-        : `some ids have ${this.#count} different rows in ${name} and others only ${minCount}`;
+        : `some ids have ${this.count} different rows in ${name} and others only ${minCount}`;
     return new ClusterError(
       "INVALID_ARGUMENT",
       `The loss of a row could go unnoticed, because ${reason}. ` +
-        `Pass recordsPerSend to keepSending(): the number of rows that each id must have, such as ${this.#count}, or a function of the id. ` +
+        `Pass recordsPerSend to keepSending(): the number of rows that each id must have, such as ${this.count}, or a function of the id. ` +
         "Pass 1 only if the rows of an id are attempts to write the same row.",
     );
   }

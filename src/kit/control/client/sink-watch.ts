@@ -6,7 +6,7 @@ import { sleep } from "../../../client/wait.ts";
 import { type Sends, tallyOf } from "./comparison.ts";
 import { ConsumerWatch } from "./consumer-watch.ts";
 import { EarlyCommits } from "./early-commits.ts";
-import type { IdTally } from "./id-tally.ts";
+import { distinctOf, type IdTally } from "./id-tally.ts";
 import type { Sink } from "./sinks.ts";
 
 /** What a watch needs of its cluster. */
@@ -98,7 +98,9 @@ export class SinkWatch {
     const { acknowledged, indexes } = this.#sends;
     const firstIndex = indexes.size;
     let [stuck, maxCount, endMs] = [new Set<string>(), 0, clock.nowMs() + timeoutMs];
-    while (this.consumers.groups.length > 0 && (await isDown())) {
+    const isAwaited = () =>
+      this.consumers.groups.length > 0 && this.#cluster.watches?.has(this) === true;
+    while (isAwaited() && (await isDown())) {
       const startMs = clock.nowMs();
       if (startMs >= endMs) break;
       const [inTopic, inSink] = [await this.#read("input"), await this.#read("sink")];
@@ -126,9 +128,13 @@ export class SinkWatch {
   /** Returns those of the first `count` acknowledged ids that the sink lacks, or none if it cannot be read. */
   async #lacking(count: number): Promise<string[]> {
     const inSink = await this.#read("sink");
-    return this.#sends.acknowledged
-      .slice(0, count)
-      .filter((id) => inSink?.copiesOf(id).length === 0);
+    const { acknowledged, recordsPerSend } = this.#sends;
+    const countOf = (id: string): number => distinctOf(inSink?.copiesOf(id) ?? []).length;
+    // A function of the test may throw, which only `stop` can report.
+    const minCount = typeof recordsPerSend === "number" ? recordsPerSend : 1;
+    return inSink === null
+      ? []
+      : acknowledged.slice(0, count).filter((id) => countOf(id) < minCount);
   }
 
   async #read(place: "input" | "sink"): Promise<IdTally | null> {

@@ -261,7 +261,7 @@ export class Traffic {
     const outcome = await this.#comparer.compare({ ...options, judge });
     await audits?.record({
       ...traffic,
-      lacks: await this.#comparer.lacksOf(outcome, toClusterTime, { timeoutMs }),
+      ...(await this.#comparer.lacksOf(outcome, toClusterTime, { timeoutMs })),
     });
     return { acknowledged: [...acknowledged], failed: [...failed], ...outcome };
   }

@@ -39,9 +39,9 @@ export const AUDIT_OPERATIONS = {
   },
 
   async recordTraffic(supervisor, input) {
-    const { topic, sinkTopic = null, startMs, lacks = [] } = input;
+    const { topic, sinkTopic = null, startMs, rowCount = 1, lacks = [] } = input;
     const { topics } = await topicsOf(supervisor, input);
-    const traffic = { topic, sinkTopic, startMs, topics, lacks };
+    const traffic = { topic, sinkTopic, startMs, topics, rowCount, lacks };
     supervisor.timeline.writer.append({ kind: "traffic-end", ...traffic });
     return {};
   },

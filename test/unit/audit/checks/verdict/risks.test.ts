@@ -396,6 +396,9 @@ describe("a commit before the output", () => {
     expect(outcomeOf(await flushing().stopAndAudit({}, script))).toBe(DOUBT);
     script.fetch(0, 1, { partition: 1 });
     expect(outcomeOf(await flushing().stopAndAudit({}, script))).toBe("passed");
+    // In the input's own topic, that holds until the copy is committed too.
+    script.commit(2, { partition: 1 });
+    expect(outcomeOf(await flushing().stopAndAudit({}, script))).toBe(DOUBT);
   });
 
   describe("that a traffic has reported", () => {

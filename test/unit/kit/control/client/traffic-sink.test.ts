@@ -126,7 +126,8 @@ describe("the number of rows for each send", () => {
     };
     const disturbed = [...Array(30).keys()].filter((at) => isDisturbed?.(at));
     const audits =
-      isDisturbed && auditsOf({ ...auditReport(), trafficIds: { harmed: [], disturbed } });
+      isDisturbed &&
+      auditsOf({ ...auditReport(), trafficIds: { harmed: [], atRestart: [], disturbed } });
     const { traffic, state, ids } = await sendAndConsume(
       sink && { sink },
       { readIds, ...audits },
@@ -225,7 +226,10 @@ describe("the number of rows for each send", () => {
 describe("a row that differs from the others", () => {
   /** Runs the matcher on ten ids. Those at `odd` have the second of the rows, and the audit calls those at `harmed` so. */
   async function match(rows: [object, object], odd: number[], harmed: number[]) {
-    const audits = auditsOf({ ...auditReport(), trafficIds: { harmed, disturbed: harmed } });
+    const audits = auditsOf({
+      ...auditReport(),
+      trafficIds: { harmed, atRestart: [], disturbed: harmed },
+    });
     const { traffic, state, ids } = await sendAndConsume({}, audits);
     state.rows = ids.map((id, at) => ({ id, ...rows[odd.includes(at) ? 1 : 0] }));
     return settled(expect(traffic).toHaveNoDataLoss()!);
@@ -233,6 +237,7 @@ describe("a row that differs from the others", () => {
 
   test.for<[object, object]>([
     [{ status: "billed" }, { status: "failed" }],
+    [{ status: "billed" }, { status: "not billed" }],
     [{ ok: true }, { ok: false }],
     [{ code: 200 }, { code: 500 }],
     [{ invoice: 7 }, { invoice: null }],
@@ -559,6 +564,19 @@ describe("the ids that were committed before their output", () => {
     const readGroups = () =>
       groupsAt(...(performance.now() > 3_000 ? [10, 10] : [10])).readGroups();
     expect(await countAfter(3_000, { readGroups })).toBe(0);
+  });
+
+  test("include those of which the sink has only some rows", async () => {
+    const { audits, watches } = auditsOf();
+    const { traffic, state, ids } = await sendAndConsume(
+      { recordsPerSend: 2 },
+      { audits, watches },
+    );
+    await vi.advanceTimersByTimeAsync(2_000);
+    state.rows = ids.flatMap((id) => [id, `${id} paid`]);
+    await settled(traffic.stop());
+    expect(lackingIn(audits)).toEqual(ids);
+    expect(audits.record).toHaveBeenCalledWith(expect.objectContaining({ rowCount: 2 }));
   });
 
   test("are counted long before the stop, and a failed reading is ignored", async () => {
