@@ -111,14 +111,15 @@ test("a topic sink and a group's lag count committed records only", async () => 
     .toEqual({ pending: 4, committed: 0, offsets: [] });
   client.close();
   expect(await lagOf("billing")).toBeNull();
+  const gaps: unknown = expect.arrayContaining([{ kind: "open-transaction", inputs: [6] }]);
   expect((await finish(tracker)).sinks.map(({ contents }) => contents)).toMatchObject([
-    { inputs: [2, 3, 4], offsets: [3, 4, 5], gaps: [{ kind: "open-transaction", inputs: [6] }] },
+    { inputs: [2, 3, 4], offsets: [3, 4, 5], gaps },
     { inputs: [], gaps: [], error: null },
   ]);
 });
 
 test.for(["json", "avro"])(
-  "a topic of %s results has a new form for another status, but not for another host or attempt",
+  "a topic of %s results has a new form for each field that differs, for the audit to judge",
   async (format) => {
     const topic = `results-${format}`;
     await cluster.createTopic(topic, { partitions: 1 });
@@ -163,7 +164,17 @@ test.for(["json", "avro"])(
     await write(2, "billed", "beta", "2");
     await write(3, "failed", "beta", "1");
     expect((await finish(tracker)).sinks[0]!.contents!.gaps).toMatchObject([
-      { kind: "new-form", inputs: [3] },
+      {
+        kind: "new-form",
+        inputs: [2, 3],
+        line: expect.stringContaining('"host":"beta"') as unknown,
+      },
+      { kind: "new-form", inputs: [2], line: expect.stringContaining('"attempt":"2"') as unknown },
+      {
+        kind: "new-form",
+        inputs: [3],
+        line: expect.stringContaining('"status":"failed"') as unknown,
+      },
     ]);
   },
 );

@@ -70,7 +70,8 @@ test.runIf(process.platform === "linux")(
     const command = NOTIFIER.replace(" ", " --import ./sockets.mjs ");
 
     const run = `run --feed topic:orders --expect webhook:PAYMENT_URL --faults quick -- ${command}`;
-    expect((await holdfast(run, { folder })).code).toBe(4);
+    const first = await holdfast(run, { folder });
+    expect(first.code, first.stdout + first.stderr).toBe(4);
     const entry = `server-without-fault:${path}`;
     expect(reportIn(join(folder, "holdfast-report")).doubts).toMatchObject([{ entries: [entry] }]);
     const { code, stdout } = await holdfast(`replay holdfast-report --allow ${entry}`, { folder });

@@ -12,7 +12,7 @@ const consumer = kafka.consumer({ groupId: "payments", maxWaitTimeInMs: 200 });
 
 // It logs its config, passwords included, and keeps a connection that no option describes.
 console.log(process.argv.slice(2).flatMap((url) => [url, new URL(url).password]));
-connect(Number(OTHER_PORT), "127.0.0.1");
+if (OTHER_PORT) connect(Number(OTHER_PORT), "127.0.0.1");
 
 process.on("SIGTERM", () => void consumer.disconnect().then(() => process.exit()));
 await consumer.subscribe({ topic: "orders", fromBeginning: true });
