@@ -17,17 +17,23 @@ export async function runCommandLine(program: Command, args: readonly string[]):
     await program.parseAsync(args, { from: "user" });
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return;
-    // Imported lazily, because a test runs `cluster` again and again.
-    const { withoutSecrets } = await import("../../run/engine/secrets/secrets.ts");
     // Commander has printed the help in place of an error.
     if (error instanceof CommanderError && error.code === "commander.help" && !isJson)
       process.exitCode = EXIT_CODES.usage;
     else
       reportError(
-        errorBodyOf(withoutSecrets(error instanceof CommanderError ? usageErrorOf(error) : error)),
+        await bodyOf(error instanceof CommanderError ? usageErrorOf(error) : error),
         isJson,
       );
   }
+}
+
+/** Only a usage error can quote a secret. The redactor is loaded only then, because a test runs `cluster` again and again. */
+async function bodyOf(error: unknown): Promise<ClusterErrorBody> {
+  const body = errorBodyOf(error);
+  if (body.code !== "INVALID_ARGUMENT") return body;
+  const { withoutSecrets } = await import("../../run/engine/secrets/secrets.ts");
+  return errorBodyOf(withoutSecrets(error));
 }
 
 /** Converts commander's error, without the words that it has not understood, because one may be a password or a token. */
