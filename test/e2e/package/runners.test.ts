@@ -2,6 +2,7 @@ import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { PackedProject } from "../../support/packed-package.ts";
+import { IS_FULL } from "../../support/volume.ts";
 
 // What the matcher and the fixture need from each release of a test runner. These tests start no cluster.
 
@@ -31,26 +32,25 @@ async function errorsOf(
 const VITEST = ["vitest", "run", "--globals", "--reporter=json"];
 const JEST = ["jest", "--json"];
 
-test.for([
-  ["vitest@3.2.7", VITEST],
-  ["vitest@5.1.2", VITEST],
-  ["jest@29.7.0", JEST],
-  ["jest@30.0.5", JEST],
-  ["jest@30.4.1", JEST],
-  ["jest@30.5.2", JEST],
-] as const)("%s fails a test that does not await the matcher", async ([runner, args]) => {
-  const project = await install(runner);
-  const folder = "not-awaited";
-  await cp(`test/e2e/package/fixtures/${folder}`, join(project.directory, folder), {
-    recursive: true,
-  });
-  expect(await errorsOf(project, args, folder)).toEqual({
-    "lacks the await": expect.stringContaining("ended before toHaveNoDataLoss()") as string,
-    "has the await": "",
-  });
-});
+const OLDER = ["vitest@3.2.7", "jest@29.7.0", "jest@30.0.5", "jest@30.4.1"];
 
-test.for(["vitest@4.1.12", "vitest@5.1.2"])(
+test.for(["vitest@5.1.2", "jest@30.5.2", ...(IS_FULL ? OLDER : [])])(
+  "%s fails a test that does not await the matcher",
+  async (runner) => {
+    const args = runner.startsWith("jest") ? JEST : VITEST;
+    const project = await install(runner);
+    const folder = "not-awaited";
+    await cp(`test/e2e/package/fixtures/${folder}`, join(project.directory, folder), {
+      recursive: true,
+    });
+    expect(await errorsOf(project, args, folder)).toEqual({
+      "lacks the await": expect.stringContaining("ended before toHaveNoDataLoss()") as string,
+      "has the await": "",
+    });
+  },
+);
+
+test.for(["vitest@5.1.2", ...(IS_FULL ? ["vitest@4.1.12"] : [])])(
   "a file's override reaches no other file in a shared worker of %s",
   async (runner) => {
     const project = await install(runner);
