@@ -11,6 +11,7 @@ export type LedgerEvent =
   | ListOffsetsEvent
   | OffsetCommitEvent
   | OffsetFetchEvent
+  | SubscriptionEvent
   | AssignmentEvent
   | InitProducerIdEvent
   | EndTransactionEvent
@@ -175,6 +176,13 @@ export interface OffsetFetchEvent extends EventOrigin {
     readonly group: string;
     readonly offset: number;
   })[];
+}
+
+/** A consumer has joined a group of the classic protocol, whose leader may assign it any partition. */
+export interface SubscriptionEvent extends EventOrigin {
+  readonly kind: "subscription";
+  readonly memberId: string;
+  readonly topics: readonly string[];
 }
 
 /**

@@ -19,6 +19,7 @@ import type {
   OffsetFetchRequest,
   OffsetFetchResponse,
 } from "../../protocol/messages/09-offset-fetch.ts";
+import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
 import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
 import type { ApiVersionsRequest } from "../../protocol/messages/18-api-versions.ts";
 import type {
@@ -38,6 +39,7 @@ import type {
 import {
   type ConsumerProtocolAssignment,
   consumerProtocolAssignment,
+  consumerProtocolSubscription,
 } from "../../protocol/messages/internal/consumer-protocol.ts";
 import {
   batchBaseOffset,
@@ -102,6 +104,7 @@ export const DESCRIBERS: ReadonlyMap<Api, Describe<Struct, Struct>> = new Map([
     describeCommit(request, lookups, producerOf(request)),
   ),
   describer(APIS.offsetFetch, describeOffsetFetch),
+  describer(APIS.joinGroup, describeJoinGroup),
   describer(APIS.syncGroup, describeSyncGroup),
   describer(APIS.consumerGroupHeartbeat, describeConsumerGroupHeartbeat),
   describer(APIS.initProducerId, describeInitProducerId),
@@ -250,6 +253,15 @@ function describeOffsetFetch(
   };
 }
 
+function describeJoinGroup(request: JoinGroupRequest): Finish<JoinGroupResponse> {
+  const metadata = request.protocolType === "consumer" ? request.protocols[0]?.metadata : undefined;
+  const topics = metadata && decodeEmbedded(consumerProtocolSubscription, metadata)?.topics;
+  return (response) =>
+    response?.errorCode === 0 && topics
+      ? { kind: "subscription", memberId: response.memberId, topics }
+      : null;
+}
+
 function describeSyncGroup(
   { groupId, memberId, generationId }: SyncGroupRequest,
   { topics }: RequestLookups,
@@ -263,15 +275,22 @@ function describeSyncGroup(
   };
 }
 
-/** Decodes an assignment. Every version starts like version 0, after the version number. */
+/** Decodes an assignment. A member without partitions may get no bytes at all. */
 export function assignedPartitionsIn(
   bytes: Buffer,
 ): ConsumerProtocolAssignment["assignedPartitions"] {
+  return decodeEmbedded(consumerProtocolAssignment, bytes)?.assignedPartitions ?? [];
+}
+
+/** Decodes a message of the consumer protocol. Every version starts like version 0, after the version number. */
+function decodeEmbedded<Schema extends Message>(
+  schema: Schema,
+  bytes: Buffer,
+): Infer<Schema> | undefined {
   try {
-    return codecFor(consumerProtocolAssignment, 0).decodePrefix(bytes, 2).assignedPartitions;
+    return codecFor(schema, 0).decodePrefix(bytes, 2);
   } catch (error) {
-    // A member without partitions may get no bytes at all.
-    if (error instanceof ProtocolError) return [];
+    if (error instanceof ProtocolError) return undefined;
     throw error;
   }
 }

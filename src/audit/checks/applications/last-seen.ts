@@ -10,6 +10,7 @@ import { TIMES } from "../common/times.ts";
 import { faultBehindExit, faultsTouching, isInterruption } from "../findings/nearby-fault.ts";
 import {
   failedWriteOf,
+  isStoring,
   lateWriteOf,
   markingCallOf,
   secondAttemptOf,
@@ -48,11 +49,17 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
   }
   const facts = own?.facts ?? { lastSeen: lastSeenOf(hop), event: "nothing" };
   const isJoin = isBetweenHalves(hop, exit.timeMs);
+  const storedIn = storeOf(hop);
   return {
-    facts: { ...facts, ending: "exited", releasedBy: releaseOf(hop), isJoin, markedBy },
+    facts: { ...facts, ending: "exited", releasedBy: releaseOf(hop), isJoin, markedBy, storedIn },
     fault: faultBehindExit(evidence, exit),
     clues: [...clues.filter((clue) => !("exit" in clue)), { exit }],
   };
+}
+
+/** Returns the dependency that has stored an input from outside Kafka. */
+function storeOf({ source, calls }: LastHop): string | undefined {
+  return source === undefined ? calls.find(isStoring)?.endpoint : undefined;
 }
 
 /** Returns the facts about a record that the application dropped while it kept running, rather than at an exit. */
@@ -124,12 +131,12 @@ function irregularInputBeside({ arrivals }: LastHops, hop: LastHop): LastEvent |
 }
 
 function rebalanceDuring(
-  { fetches, activity }: Evidence,
+  { owners, activity }: Evidence,
   hop: LastHop,
   [fromMs, toMs]: InFlightPeriod,
   faults: readonly RecordedFault[],
 ): LastEvent | undefined {
-  const all = hop.source === undefined ? [] : fetches.rebalancesMsOf(hop.source.log);
+  const all = hop.source === undefined ? [] : owners.rebalancesMsOf(hop.source.log);
   const timeMs = all.find((each) => fromMs <= each && each <= toMs);
   if (timeMs === undefined) return undefined;
   return {

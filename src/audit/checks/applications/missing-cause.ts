@@ -6,10 +6,10 @@ import { causeOf, type NonDelivery } from "../results/non-delivery.ts";
 import { explainTooLarge } from "../findings/failure-cause.ts";
 import type { ObservedNonDelivery } from "./last-seen.ts";
 import type { Explanation, Tally } from "../findings/findings.ts";
-import { clientFix, generalFix } from "../findings/fix.ts";
+import { generalFix } from "../findings/fix.ts";
 import { fixOf } from "../findings/principles.ts";
 import { explainRepetition } from "../findings/repetition-cause.ts";
-import { explainAddedPartition } from "../brokers/skipped.ts";
+import { explainFirstStart, explainResumption } from "../brokers/skipped.ts";
 
 /** An input that has not arrived. */
 export interface MissingInput extends ObservedNonDelivery {
@@ -21,17 +21,33 @@ export interface MissingInput extends ObservedNonDelivery {
   readonly known: Tally | undefined;
 }
 
-/** Returns a function that explains a missing record. */
+/** Returns a function that explains each of the missing records in `all`. */
 export function explainerOf(
   hops: LastHops,
+  all: readonly MissingInput[],
   areIdsVisible: boolean,
 ): (missing: MissingInput) => Explanation {
   const isReplaced = replacementTestOf(hops);
+  // An application that drops records among others without a fault may have dropped the newest ones too.
+  const hasGaps = all.some(
+    ({ facts, hop }) => facts.event === "no-fault" && hop.next !== undefined,
+  );
+  const refine = (missing: MissingInput): MissingInput => {
+    if (isReplaced(missing)) return asReplaced(missing);
+    if (hasGaps || !isNewest(missing)) return missing;
+    return { ...missing, facts: { ...missing.facts, isNewest: true } };
+  };
   return (missing) =>
     explainWithoutLastHop(hops, missing, areIdsVisible) ??
     explainByItself(hops, missing) ??
     explainRemoval(hops, missing) ??
-    explain(hops, isReplaced(missing) ? asReplaced(missing) : missing);
+    explain(hops, refine(missing));
+}
+
+function isNewest({ facts, hop: { previous, passedMs, next } }: MissingInput): boolean {
+  const isCommitted = facts.lastSeen === "fetched" && facts.ending === "committed";
+  const isLast = previous !== undefined && next === undefined && passedMs === Infinity;
+  return isCommitted && isLast && isUneventful(facts);
 }
 
 function isUneventful({ event, ending }: NonDelivery): boolean {
@@ -114,18 +130,17 @@ function explain(hops: LastHops, missing: MissingInput): Explanation {
   return { fault, cause: causeOf(facts), fix, proof: { input, clues } };
 }
 
-/** Explains a record that a consumer skipped by starting at the log end. `findSkipped` misses that if the group has not committed. */
+/**
+ * Explains a record that a consumer has skipped at its start. `findSkipped` misses that if the group has not committed, or if
+ * an earlier consumer has fetched the record.
+ */
 function explainLateStart(
   { evidence }: LastHops,
   { hop: { source } }: MissingInput,
 ): Explanation | undefined {
-  if (source?.fetchesMs.length !== 0) return undefined;
+  if (source?.fetchesMs.length !== 0) return source && explainResumption(evidence, source);
   const member = evidence.consumers.memberThatJumpedPast(source.log, source.offset);
-  if (member === undefined) return undefined;
-  const added = explainAddedPartition(evidence, source.log, member);
-  if (added !== undefined) return added;
-  const fix = clientFix(evidence, member.clientId, ["earliest"]);
-  return { fault: null, cause: { code: "reset-to-end", hadCommitted: false }, fix };
+  return member && explainFirstStart(evidence, source.log, member);
 }
 
 /**

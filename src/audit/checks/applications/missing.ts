@@ -73,15 +73,15 @@ export function predictMissing(
   if (inputs.length === 0) return [];
   const hops = new LastHops(evidence, arrivals);
   const likely = new Findings();
-  const explain = explainerOf(hops, areIdsVisible(hops, inputs));
   // An uncommitted record will be delivered again, but only if the application uses Kafka's offset commits at all.
   const { logs, consumers, transactions } = evidence;
   const hasCommits = logs.all.some((log) => consumers.progressOn(log, transactions).length > 0);
-  for (const [input, history] of historiesOfAbsent(hops, inputs)) {
-    if (hasCommits && hops.isAwaitingCommit(history)) continue;
-    const located = locate(hops, input, history, findings);
-    addMissing(arrivals, { failOn: [] }, { ...located, explanation: explain(located) }, likely);
-  }
+  const missing = [...historiesOfAbsent(hops, inputs)]
+    .filter(([, history]) => !(hasCommits && hops.isAwaitingCommit(history)))
+    .map(([input, history]) => locate(hops, input, history, findings));
+  const explain = explainerOf(hops, missing, areIdsVisible(hops, inputs));
+  for (const each of missing)
+    addMissing(arrivals, { failOn: [] }, { ...each, explanation: explain(each) }, likely);
   return likely.finish(() => "error");
 }
 
@@ -150,7 +150,7 @@ function addAbsentIds(
     }
   }
   if (missing.length === 0) return;
-  const explain = explainerOf(hops, areIdsVisible(hops, absent));
+  const explain = explainerOf(hops, missing, areIdsVisible(hops, absent));
   for (const each of missing)
     addMissing(arrivals, run, { ...each, explanation: explain(each) }, findings);
 }

@@ -91,6 +91,10 @@ function explain(
   }
   const hops = arrivals && new LastHops(evidence, arrivals);
   const hop = hops && firstWaitingOf(hops, stall);
+  if (hasUnsubscribedOwner(evidence, stall, hop)) {
+    const fix = generalFix("group-per-subscription");
+    return { fault: null, cause: { code: "owner-not-subscribed", stalls }, fix };
+  }
   const { facts, fault, clues } =
     hops && hop ? lastEventOf(hops, hop, stall) : lastEventOfProcess(evidence, stall);
   const nonDelivery = { ...facts, ending: endingOf(evidence, stall, hop), stalls };
@@ -100,6 +104,16 @@ function explain(
     fix: fixOf(evidence, nonDelivery),
     ...(hop && { proof: { input: hop.input, clues } }),
   };
+}
+
+/** Whether the partition of a stall's first input, or else any of its topic, belongs to a member that does not read it. */
+function hasUnsubscribedOwner(
+  { logs, owners }: Evidence,
+  { topic, group, endMs }: Stall,
+  hop: LastHop | null,
+): boolean {
+  const waiting = hop?.source ? [hop.source.log] : logs.all.filter((log) => log.topic === topic);
+  return waiting.some((log) => owners.at(log, group, endMs)?.isUnsubscribed);
 }
 
 /**

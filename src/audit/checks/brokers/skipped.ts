@@ -7,6 +7,7 @@ import {
   vanishedWithin,
 } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import type { Consumption } from "../evidence/last-hops.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { GroupCommits } from "../findings/check.ts";
 import type { Explanation, Findings } from "../findings/findings.ts";
@@ -26,6 +27,8 @@ const REPOSITIONING_FAULTS: readonly FaultKind[] = [
   "kill",
   "power-off",
 ];
+
+const SOUGHT_PAST: Explanation = { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
 
 /** Reports the records that a group has committed past although none of its members fetched them. */
 export function findSkipped(
@@ -66,24 +69,60 @@ export function findSkipped(
 
 /** Returns the offset from which on the group had to read. A new group may leave out the records below it. */
 function firstDueOffsetOf(evidence: Evidence, progress: GroupProgress): number {
-  return wasAddedAfter(evidence, progress.log, progress.joinedMs) ? 0 : firstPositionOf(progress);
+  const { log, joinedMs } = progress;
+  if (wasAddedAfter(evidence, log, joinedMs)) return 0;
+  // Only a sink can show that the records between a group and its successor were not needed.
+  const inherited = evidence.consumers.finalCommitBefore(log, joinedMs);
+  const isDue = inherited !== undefined && evidence.activity.lacksSink;
+  return Math.min(firstPositionOf(progress), isDue ? inherited.offset : Infinity);
 }
 
-/** Explains why a group without a commit began at the end of a partition, if that was added after the group had joined. */
-export function explainAddedPartition(
+/** Explains why a group without a commit for a partition began at its end. */
+export function explainFirstStart(
   evidence: Evidence,
   log: LogIndex,
   { joinedMs, clientId }: Pick<GroupProgress, "joinedMs" | "clientId">,
+): Explanation {
+  const { cluster, consumers } = evidence;
+  const cause = { code: "reset-to-end", hadCommitted: false } as const;
+  const fix = clientFix(evidence, clientId, ["earliest"]);
+  if (wasAddedAfter(evidence, log, joinedMs)) {
+    const addedMs = cluster.statesOf(log)[0]?.timeMs ?? Infinity;
+    const fault = cluster.lastFault(["add-partitions"], joinedMs, addedMs);
+    return { fault, cause: { ...cause, addedPartition: `${log.topic}-${log.partition}` }, fix };
+  }
+  if (consumers.finalCommitBefore(log, joinedMs) === undefined) return { fault: null, cause, fix };
+  const fault = cluster.lastFault(REPOSITIONING_FAULTS, 0, joinedMs);
+  return { fault, cause: { code: "new-group" }, fix: generalFix("stable-group") };
+}
+
+/**
+ * Explains a record that only an earlier owner of its partition has fetched, as consumers fetch ahead. That owner left it
+ * uncommitted, so the mistake is that of the next one, which has resumed past it.
+ */
+export function explainResumption(
+  evidence: Evidence,
+  { log, offset, progress, commitMs, fetchesMs }: Consumption,
 ): Explanation | undefined {
-  if (!wasAddedAfter(evidence, log, joinedMs)) return undefined;
-  const { cluster } = evidence;
-  const addedMs = cluster.statesOf(log)[0]?.timeMs ?? Infinity;
-  const addedPartition = `${log.topic}-${log.partition}`;
-  return {
-    fault: cluster.lastFault(["add-partitions"], joinedMs, addedMs),
-    cause: { code: "reset-to-end", hadCommitted: false, addedPartition },
-    fix: clientFix(evidence, clientId, ["earliest"]),
-  };
+  const fetchedMs = fetchesMs.at(-1);
+  if (progress === undefined || commitMs === undefined || fetchedMs === undefined) return undefined;
+  const [earlier, owner] = [fetchedMs, commitMs].map((timeMs) =>
+    evidence.owners.at(log, progress.group, timeMs),
+  );
+  if (owner === undefined || owner.memberId === earlier?.memberId) return undefined;
+  const isRead = (each: number): boolean =>
+    evidence.fetches
+      .of(log, each)
+      .some(({ clientId, timeMs }) => clientId === owner.clientId && timeMs > fetchedMs);
+  if (isRead(offset)) return undefined;
+  const [, lookupMs] =
+    progress.readers
+      .flatMap(({ latestLookups }) => [...latestLookups])
+      .find(
+        ([endOffset, timeMs]) =>
+          fetchedMs < timeMs && timeMs <= commitMs && endOffset > offset && !isRead(endOffset - 1),
+      ) ?? [];
+  return lookupMs === undefined ? SOUGHT_PAST : explainReset(evidence, progress, offset, lookupMs);
 }
 
 /**
@@ -122,26 +161,27 @@ function explain(
           endOffset > lastSkipped && endOffset <= gap.last + 1 && mayBeReset(timeMs),
       ) ?? [];
   if (lookupMs !== undefined) {
-    const reset = explainReset(evidence, progress, gap, lookupMs);
+    const reset = explainReset(evidence, progress, gap.first, lookupMs);
     return { ...reset, fault: loss?.fault ?? reset.fault };
   }
   if (loss !== undefined) return { ...loss, cause: { code: "offsets-reused" } };
-  return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
+  return SOUGHT_PAST;
 }
 
-/** Explains a `gap` that ends at the log end offset that the group's client looked up at `lookupMs`. */
+/** Explains a jump from `offset` to the log end offset that the group's client looked up at `lookupMs`. */
 function explainReset(
   evidence: Evidence,
   progress: GroupProgress,
-  gap: OffsetRange,
+  offset: number,
   lookupMs: number,
 ): Explanation {
   const { log, commits } = progress;
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
   const clientId = consumerOf(progress);
-  const added = explainAddedPartition(evidence, log, { joinedMs: progress.joinedMs, clientId });
-  if (previous === undefined && added !== undefined) return added;
-  const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= gap.first;
+  const start = explainFirstStart(evidence, log, { joinedMs: progress.joinedMs, clientId });
+  const isSpecific = start.cause.code === "new-group" || "addedPartition" in start.cause;
+  if (previous === undefined && isSpecific) return start;
+  const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= offset;
   return {
     fault: hasStartedEarlier
       ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)

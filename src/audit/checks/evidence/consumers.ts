@@ -223,6 +223,14 @@ export class Consumers {
       });
   }
 
+  /** Returns the last commit of the group with members that has most recently stopped committing a partition before `timeMs`. */
+  finalCommitBefore(log: LogIndex, timeMs: number): Commit | undefined {
+    return [...(this.#groups.get(log)?.values() ?? [])]
+      .flatMap(({ assignees, commits }) => (assignees.size > 0 ? commits.slice(-1) : []))
+      .filter(({ repeatedMs }) => repeatedMs < timeMs && timeMs < Infinity)
+      .sort((a, b) => b.repeatedMs - a.repeatedMs)[0];
+  }
+
   /** Returns the clients that fetched from a partition. */
   readersOf(log: LogIndex): Reader[] {
     const readers = [...(this.#readers.get(log)?.values() ?? [])];

@@ -20,6 +20,7 @@ import { type LogIndex, LogIndexes } from "./log-index.ts";
 import { findLostAborts, type LostAbort } from "./lost-aborts.ts";
 import { OffsetSet } from "./offset-set.ts";
 import { Overwrites } from "./overwrites.ts";
+import { Owners } from "./owners.ts";
 import { Producers } from "./producers.ts";
 import { type Send, SendReader } from "./sends.ts";
 import { SuspectCollector } from "./suspects.ts";
@@ -38,6 +39,7 @@ export class Evidence {
   readonly producers = new Producers();
   readonly overwrites: Overwrites;
   readonly consumers: Consumers;
+  readonly owners: Owners;
   readonly transactions = new Transactions();
   readonly traffic: TrafficMeter;
   readonly suspects = new SuspectCollector();
@@ -74,6 +76,7 @@ export class Evidence {
     this.logs = new LogIndexes(source);
     this.overwrites = new Overwrites(this.cluster);
     this.consumers = new Consumers(this.logs, this.clients);
+    this.owners = new Owners(this.logs);
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);
@@ -168,7 +171,11 @@ export class Evidence {
       case "list-offsets":
         this.consumers.readListOffsets(event);
         break;
+      case "subscription":
+        this.owners.readSubscription(event);
+        break;
       case "assignment":
+        this.owners.readAssignment(event);
         this.consumers.readAssignment(event);
         break;
       case "init-producer-id":

@@ -11,19 +11,13 @@ export interface Fetch extends OffsetRange {
 
 const OFFSETS_PER_BUCKET = 64;
 
-/** When each record was fetched, and each partition assigned. It takes a pass over the ledger. */
+/** When each record was fetched. It takes a pass over the ledger. */
 export class Fetches {
   /** An index of each log's fetches by offset range. A fetch is listed in every bucket that it overlaps. */
   readonly #buckets = new Map<LogIndex | undefined, Fetch[][]>();
-  readonly #assignmentsMs = new Map<LogIndex | undefined, number[]>();
 
   constructor(events: Iterable<LedgerEvent>, logs: LogIndexes) {
-    for (const event of events) {
-      if (event.kind === "fetch") this.#readFetch(event, logs);
-      if (event.kind !== "assignment") continue;
-      for (const partition of event.partitions)
-        this.#assignmentsMs.getOrInsertComputed(logs.of(partition), () => []).push(event.timeMs);
-    }
+    for (const event of events) if (event.kind === "fetch") this.#readFetch(event, logs);
   }
 
   /** Returns the fetches of a record, oldest first. */
@@ -31,11 +25,6 @@ export class Fetches {
     return (this.#buckets.get(log)?.[bucketOf(offset)] ?? [])
       .filter(({ first, last }) => first <= offset && offset <= last)
       .sort((a, b) => a.timeMs - b.timeMs);
-  }
-
-  /** Returns when a partition was assigned to a member, apart from the first time. */
-  rebalancesMsOf(log: LogIndex): number[] {
-    return this.#assignmentsMs.get(log)?.slice(1) ?? [];
   }
 
   #readFetch({ partitions, timeMs, clientId }: FetchEvent, logs: LogIndexes): void {

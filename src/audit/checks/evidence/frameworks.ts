@@ -32,6 +32,7 @@ const SIGNS: ReadonlyMap<Framework, Signs> = new Map([
     "celery",
     { libraries: ["librdkafka"], pattern: /\bcelery@\S+ (v\d|ready)|\bconfluentkafka:\/\// },
   ],
+  ["nestjs", { libraries: ["kafkajs"], pattern: /^nestjs-consumer|\[ServerKafka\]/ }],
   ["faust", { libraries: ["aiokafka"], pattern: /^faust-\d/ }],
   ["quix", { libraries: ["librdkafka"], pattern: /\[quixstreams\]/ }],
   ["otel-collector", { libraries: ["franz-go"], pattern: /^otel-collector$/ }],

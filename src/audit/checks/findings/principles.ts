@@ -43,7 +43,9 @@ export function fixOf(evidence: Evidence, facts: NonDelivery, clients: InvolvedC
   // A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall.
   if (DATA_ERROR.test(facts.error ?? "")) return generalFix();
   if (facts.stalls !== undefined) return fixOfStall(facts);
-  return isFailure(facts) ? fixOfFailure(evidence, facts, clients) : fixOfDrop(evidence, facts);
+  return isFailure(facts)
+    ? fixOfFailure(evidence, facts, clients)
+    : fixOfDrop(evidence, facts, clients);
 }
 
 function fixOfExit(
@@ -52,7 +54,7 @@ function fixOfExit(
   { progress, producer, fault }: InvolvedClients,
 ): Fix {
   if (facts.releasedBy === "commit" && progress !== undefined) return commitFix(evidence, progress);
-  if (facts.lastSeen === "stored") return generalFix("keep-stored");
+  if (facts.lastSeen === "stored" || facts.storedIn !== undefined) return generalFix("keep-stored");
   if (facts.releasedBy === "own-position") return generalFix("position-with-output");
   // A process that is killed cannot flush.
   if (fault?.kind === "application-crash") return generalFix("wait-for-ack");
@@ -90,8 +92,9 @@ function changesAfterFailedSend({ retries }: NonDelivery): ClientChange[] {
   return retries === "none" ? [limit, "check-results"] : ["check-results", limit];
 }
 
-function fixOfDrop(evidence: Evidence, facts: NonDelivery): Fix {
+function fixOfDrop(evidence: Evidence, facts: NonDelivery, { progress }: InvolvedClients): Fix {
   const { lastSeen, event, hasFewerOutputs, isInBacklog } = facts;
+  if (facts.isNewest === true && progress) return commitFix(evidence, progress);
   if (lastSeen === "topic" || hasFewerOutputs === true) return generalFix();
   if (isInBacklog === true) return generalFix("drop-nothing", "keep-across-rebalance");
   if (event === "rebalance") return generalFix("keep-across-rebalance");

@@ -98,7 +98,7 @@ export function readBetween(evidence: Evidence, pair: Pair, redelivery: Redelive
   const interruption = faultsSince(pair.fromMs - TIMES.faultReachMs).findLast(isInterruption);
   const fault = pair.fault ?? interruption ?? faultsSince(fromMs)[0] ?? null;
   const rebalanceMs =
-    log && evidence.fetches.rebalancesMsOf(log).find((each) => fromMs <= each && each <= toMs);
+    log && evidence.owners.rebalancesMsOf(log).find((each) => fromMs <= each && each <= toMs);
   return rebalanceMs === undefined
     ? reading("redelivery", fault)
     : reading("rebalance", fault, { rebalanceMs });

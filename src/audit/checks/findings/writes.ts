@@ -85,12 +85,16 @@ function repeatedCallOf(
   };
 }
 
-/** Returns a record's last write to a dependency, if it succeeded. Plain TCP never counts, because its responses are not parsed. */
+/** Returns a record's last write to a dependency, if it succeeded. */
 export function storingCallOf({ calls }: Pick<LastHop, "calls">): Call | undefined {
   const call = calls.findLast(({ operation }) => !READS.has(operation));
-  return call?.effect === "applied" && call.protocol !== "tcp" && !hasFailed(call)
-    ? call
-    : undefined;
+  return call && isStoring(call) ? call : undefined;
+}
+
+/** Whether a call is a write that has succeeded. Plain TCP never counts, because its responses are not parsed. */
+export function isStoring(call: Call): boolean {
+  const { operation, effect, protocol } = call;
+  return !READS.has(operation) && effect === "applied" && protocol !== "tcp" && !hasFailed(call);
 }
 
 /** Returns the last statement that has changed or deleted a record after it was stored, if that has taken effect. */

@@ -63,6 +63,7 @@ export interface GroupTraffic {
   readonly topics: Set<string>;
   readonly processes: Set<ProcessTraffic>;
   readonly firstMs: number;
+  lastMs: number;
   /** The APIs of the requests that have named a member. */
   readonly memberApis: Set<string>;
 }
@@ -137,6 +138,16 @@ export class ObservedTraffic implements TrafficView {
     if (this.#apis.has("Fetch")) return [];
     return [...this.groups.values()].filter(
       ({ apis }) => apis.size === 1 && apis.has("FindCoordinator"),
+    );
+  }
+
+  /** Whether a process has left a group for a new one with the same topics, as a random group id does at each start. */
+  isReplaced({ lastMs, topics, processes }: GroupTraffic): boolean {
+    return this.committingGroups.some(
+      (next) =>
+        next.firstMs > lastMs &&
+        topics.isSubsetOf(next.topics) &&
+        !processes.isDisjointFrom(next.processes),
     );
   }
 
@@ -294,8 +305,10 @@ export class ObservedTraffic implements TrafficView {
         topics: new Set(),
         processes: new Set(),
         firstMs: timestampMs,
+        lastMs: timestampMs,
       };
       this.groups.set(name, group);
+      group.lastMs = Math.max(group.lastMs, timestampMs);
       group.apis.add(api);
       if (sender.memberId !== undefined) group.memberApis.add(api);
       group.processes.add(process);

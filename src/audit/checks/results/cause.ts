@@ -57,9 +57,10 @@ export type Cause =
       "dropped-too-large": object;
       "removed-from-topic": object;
       "unusual-passed-over": { variant: IrregularVariant };
-      // stalled, if no record is known to wait
+      // stalled, if no record is known to wait, or the group is the cause
       "input-diverted": { stalls: readonly Stall[] };
       "out-of-group": { stalls: readonly Stall[] };
+      "owner-not-subscribed": { stalls: readonly Stall[] };
       "right-after-stop": { stalls: readonly Stall[] };
       // wrong-output
       "wrong-after-late-write": FailedCall;
@@ -73,6 +74,7 @@ export type Cause =
       // skipped
       "offsets-reused": object;
       "sought-past": object;
+      "new-group": object;
       /** `addedPartition`, such as "orders-3", is set if the partition is newer than the group's subscription. */
       "reset-to-end": { hadCommitted: boolean; addedPartition?: string };
       // abandoned
@@ -143,6 +145,8 @@ export type GeneralChange =
   | "allow-late-rows"
   | "allow-offset-gaps"
   | "keep-across-rebalance"
+  | "stable-group"
+  | "group-per-subscription"
   | "offsets-in-transaction"
   | "idempotent-sink"
   | "keep-order"
@@ -166,6 +170,7 @@ export interface Fix {
 export type Framework =
   | "spring"
   | "camel"
+  | "nestjs"
   | "faststream"
   | "celery"
   | "faust"

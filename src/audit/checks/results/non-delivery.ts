@@ -67,6 +67,10 @@ export interface NonDelivery {
   readonly releasedBy?: "commit" | "acceptance" | "own-position" | undefined;
   /** The call that has changed or deleted the stored record before its output was acknowledged, as a relay marks a row as sent. */
   readonly markedBy?: CallName | undefined;
+  /** The dependency that had stored an input from outside Kafka when the process ended, as an outbox does. */
+  readonly storedIn?: string | undefined;
+  /** Whether it is committed, and no later input of its partition has arrived, as when it waits in an open batch. */
+  readonly isNewest?: boolean | undefined;
   /** Whether the id came in several records, and the exit or the rebalance fell between their commits. */
   readonly isJoin?: boolean | undefined;
   /** Whether the record that met a rebalance was also part of a step's backlog, which would explain its loss as well. */

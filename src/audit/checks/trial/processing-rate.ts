@@ -161,6 +161,7 @@ export class ProcessingRate {
       group,
       () => new Map<number, PartitionCommit>(),
     );
+    if (offsets.length === 0) commits.clear();
     for (const { topic, partition, offset } of offsets) {
       if (topic !== this.#views.deliveries.source?.topic) continue;
       const isBehind = offset < (this.#arrivedOffsets.get(partition) ?? -1);

@@ -62,6 +62,8 @@ const BY_CAUSE: Readonly<Partial<Record<Cause["code"], Principle>>> = {
   "dropped-without-ack": "acks-all",
   "first-batch-overtaken": "durable-log",
   "reset-to-end": "read-every-record",
+  "new-group": "read-every-record",
+  "sought-past": "read-every-record",
   "repeated-by-producer": "idempotent-producer",
   "aborted-not-dropped": "drop-aborted",
   "abort-marker-lost": "durable-log",

@@ -38,7 +38,7 @@ const COMMIT_LATER = `Commit ${ONLY_AFTER_OUTPUT}`;
 const UNFINISHED =
   "A record is unfinished while it waits in a batch or a queue in memory, in another thread, or in a call that is not awaited.";
 const AWAIT_WRITES =
-  "Await each write in your handler (eachMessage or eachBatch), and do not swallow its error: kafkajs commits a record when the handler returns, and delivers it again if the handler throws.";
+  "Await each write in your handler, and do not swallow its error: kafkajs commits a record when the handler returns, and delivers it again if the handler throws.";
 const SEND_AGAIN =
   "When a send fails, send it again, or stop before its input is committed or acknowledged.";
 const SKIP_BY_ID = "Give each record a unique id by which consumers can skip duplicates.";
@@ -291,6 +291,9 @@ export const CLIENT_CHANGES = {
       configs: CELERY_IN_TURN,
       text: "Retry the call inside the task until it succeeds. A task that fails is acknowledged, and on Kafka later tasks commit past a retry that waits for its countdown.",
     },
+    nestjs: {
+      text: `${AWAIT_WRITES} In a @MessagePattern handler, throw a KafkaRetriableException.`,
+    },
     kafkajs: {
       text: `${AWAIT_WRITES} If eachBatch returns early, as at a shutdown, set eachBatchAutoResolve to false. Exit on a CRASH event whose restart is false.`,
     },
@@ -364,7 +367,7 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
   "durable-state":
     "Store a record that waits for another one durably, for example in a table, before you commit it, and keep it until the output is acknowledged.",
   "keep-stored":
-    "Mark a stored record as sent, or delete it, only after its last output is acknowledged: wait for the result of each send. Resume the pending records after a restart.",
+    "Mark a stored record as sent, or delete it, only after its last output is acknowledged: wait for the result of each send. After a restart, resume the pending records, also those that the ended process had claimed.",
   "keep-records":
     "Raise retention.ms and retention.bytes above the longest time for which a record may be unread. In a compacted topic, give each record that must stay a key of its own.",
   "allow-late-rows":
@@ -374,6 +377,10 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
     "expected one, and go on from the offset of that record. Compare the log's end with the consumer's position, not with its last record.",
   "keep-across-rebalance":
     "Discard no record in a rebalance. Hold those that arrive before a partition is ready, and finish those of a revoked one, or else seek back to the first unprocessed offset.",
+  "stable-group":
+    "Use the same group id at each start, and in each instance. Do not derive it from a random value, the time or the host name.",
+  "group-per-subscription":
+    "Give consumers with different topics different group ids, or let each member of the group subscribe to all of its topics.",
   "offsets-in-transaction":
     "Commit the offset of each input in the same transaction as its output, and abort that transaction when its partitions are lost.",
   "idempotent-sink":

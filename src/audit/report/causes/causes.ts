@@ -106,6 +106,8 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
     "The application has not returned to its usual path since the fault ended. That points at a circuit breaker that never closes.",
   "out-of-group": () =>
     "Its consumer has ended, and the process stays alive without it. Another instance has taken over its partitions.",
+  "owner-not-subscribed": () =>
+    "The group has assigned the partition to a member that does not subscribe to its topic, so nobody reads it. That needs no fault.",
   "right-after-stop": () => "The application holds back a part of its output until it is stopped.",
   "wrong-after-late-write": (cause) =>
     `${describeCall(cause)} ${failed(cause)}, and the application repeated it only after it had written later records of the same partition. An old value can overwrite a newer one in this way.`,
@@ -119,6 +121,8 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
     "offsets were used again, but the group kept its position.",
   "sought-past": () =>
     "The consumer sought past these records, or committed an offset that it had not reached.",
+  "new-group": () =>
+    "The application came back as another group. That one had no committed offset, so its offset reset policy started it at the end of the log.",
   "reset-to-end": ({ hadCommitted, addedPartition }) => {
     if (addedPartition !== undefined)
       return `Partition ${addedPartition} was added, and got records before the consumer found it. The group had no committed offset there, so its offset reset policy started it at the end of the log.`;
@@ -169,7 +173,8 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
 export function describeCause(cause: Cause): string {
   if ("ending" in cause) return describeNonDelivery(cause);
   if ("between" in cause) return describeRepetition(cause);
-  const errors = stallsOf(cause).map(describeLastError);
+  const errors =
+    cause.code === "owner-not-subscribed" ? [] : stallsOf(cause).map(describeLastError);
   const text = [wordsOf(WORDS, cause), ...errors].join(" ").trim();
   return "acks" in cause && cause.acks === -1
     ? `${text} This loss is the cluster's: no change to the application prevents it.`

@@ -22,8 +22,11 @@ const PLACES: Words<"lastSeen"> = {
 };
 
 const EVENTS: Words<"event"> = {
-  nothing: ({ ending, markedBy, stalls = [] }) =>
-    ending === "exited" || markedBy || stalls.some(({ lastError }) => lastError !== undefined)
+  nothing: ({ ending, markedBy, isNewest, stalls = [] }) =>
+    ending === "exited" ||
+    markedBy ||
+    isNewest === true ||
+    stalls.some(({ lastError }) => lastError !== undefined)
       ? ""
       : "The reason is not known: no failure of theirs was seen.",
   "no-fault": () => "This happens even when no fault is near.",
@@ -73,8 +76,10 @@ const ENDINGS: Words<"ending"> = {
     releasedBy === "own-position" && lastSeen !== "topic"
       ? `${RELEASES[releasedBy]}, and did not process them again.`
       : "The application went on without them.",
-  exited: ({ releasedBy = "acceptance" }) =>
-    `${RELEASES[releasedBy]} when the process ended with their output unfinished.`,
+  exited: ({ releasedBy = "acceptance", storedIn, lastSeen }) =>
+    storedIn !== undefined
+      ? `${lastSeen === "stored" ? "" : `They were stored in ${storedIn}. `}The process then ended, and its successor did not send them.`
+      : `${RELEASES[releasedBy]} when the process ended with their output unfinished.`,
   looping: () => "The process keeps trying, and gets no further.",
   crashing: () => "The process exits again after each restart.",
   silent: () => "The process stays alive, and does nothing more with them.",
@@ -82,6 +87,9 @@ const ENDINGS: Words<"ending"> = {
 
 const FEWER_OUTPUTS =
   "Some of their outputs arrived, but fewer than each input must have (see --outputs-per-input).";
+
+const NEWEST =
+  "No later record of their partition has arrived, so they may still wait in an open batch or window.";
 
 const BACKLOG_OR_REBALANCE =
   "Either the backlog or the rebalance may be the reason. To tell which, run with --faults backlog, which has no rebalance: " +
@@ -102,6 +110,7 @@ export function describeNonDelivery(facts: NonDelivery): string {
   return [
     PLACES[lastSeen](facts),
     ...(event === "no-fault" ? [end, eventSentence] : [eventSentence, end]),
+    facts.isNewest === true ? NEWEST : "",
     facts.isInBacklog === true ? BACKLOG_OR_REBALANCE : "",
     hasFewerOutputs === true ? FEWER_OUTPUTS : "",
     ...stalls.flatMap((stall) => [

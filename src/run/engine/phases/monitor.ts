@@ -216,9 +216,13 @@ export class Monitor implements LiveState {
 
   async #readLags(): Promise<void> {
     const { client } = this.#dependencies;
-    for (const { name: group, topics } of this.traffic.committingGroups) {
+    for (const each of this.traffic.committingGroups) {
+      const { name: group, topics } = each;
       const startMs = this.nowMs;
-      const lag = await groupLag(client, group, [...topics]);
+      // The records behind a replaced group's offsets are its successor's work.
+      const lag = this.traffic.isReplaced(each)
+        ? { pending: 0, committed: 0, offsets: [] }
+        : await groupLag(client, group, [...topics]);
       if (lag !== null) this.append({ kind: "group-lag", group, startMs, ...lag });
     }
   }

@@ -147,7 +147,7 @@ describe("a fix", () => {
     (facts) => {
       const text = textOf("kafkajs", { ...facts, releasedBy: "commit" });
       expect(text).toMatch(/^Await each write/);
-      expect(text.match(/eachMessage/g)).toHaveLength(1);
+      expect(text.match(/Await each/g)).toHaveLength(1);
       expect(text).not.toMatch(/retries|one partition/);
     },
   );
@@ -320,6 +320,17 @@ describe("the framework", () => {
   ])("on %s is recognized by the line %j", (software, line, words) => {
     expect(adviceAfter(software, [line]).text).toContain(words);
   });
+
+  test.for(["commit-after-processing", "retry-or-stop"] as const)(
+    "NestJS reads of no API of kafkajs in %s",
+    (change) => {
+      const script = new Script();
+      script.connect("nestjs-consumer-server", "", 2);
+      const fix = clientFix(new Evidence(script.source()), "nestjs-consumer-server", [change]);
+      expect(describeFix(fix).text).toMatch(/^Await each write/);
+      expect(describeFix(fix).text).not.toMatch(/eachMessage|eachBatch/);
+    },
+  );
 
   test("Faust is not told to use transactions, with which it loses output", () => {
     const script = new Script();

@@ -317,8 +317,14 @@ export class Script {
     this.events.push({ kind: "offset-fetch", partitions, ...this.#origin("reader") });
   }
 
-  join({ group = "billing", clientId = "reader", generationId = 1, partitions = [0] } = {}): void {
-    const member = { group, memberId: "member", generationId };
+  join({
+    group = "billing",
+    clientId = "reader",
+    memberId = "member",
+    generationId = 1,
+    partitions = [0],
+  } = {}): void {
+    const member = { group, memberId, generationId };
     this.events.push({
       kind: "assignment",
       partitions: partitions.map((partition) => this.#ref(partition)),

@@ -68,9 +68,11 @@ const ROWS = Object.entries(SHOWN_BY);
 /** For each workaround of a client's bug that has no faulty variant, a correct application that needed it to pass. */
 const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transactions.py" } as const;
 
-/** For each remedy of the guide to kill tests that the corpus lacks, the test that loses records without it, and none with it. */
-const SHOWN_IN_GUIDE = {
+/** For each remedy that the corpus lacks, the test that fails without it, and passes with it. */
+const SHOWN_IN_TEST = {
   "wait-for-each-send": "examples/kill-tests/idempotence.test.js",
+  "stable-group": "test/e2e/run/group-causes.test.ts",
+  "group-per-subscription": "test/e2e/run/group-causes.test.ts",
   "keep-records": "test/e2e/kit/traffic-causes.test.ts",
 };
 
@@ -93,9 +95,9 @@ function isShown({ name, verdict }: Variant): boolean {
 
 test("each change names the application that it has repaired", () => {
   expect(Object.keys({ ...CLIENT_CHANGES, ...GENERAL_CHANGES }).toSorted()).toEqual(
-    Object.keys({ ...SHOWN_BY, ...NEEDED_BY, ...SHOWN_IN_GUIDE }).toSorted(),
+    Object.keys({ ...SHOWN_BY, ...NEEDED_BY, ...SHOWN_IN_TEST }).toSorted(),
   );
-  expect(Object.values(SHOWN_IN_GUIDE).filter((path) => !existsSync(path))).toEqual([]);
+  expect(Object.values(SHOWN_IN_TEST).filter((path) => !existsSync(path))).toEqual([]);
 });
 
 test.for(Object.entries(NEEDED_BY))("%s is the config that %s sets", ([change, path]) => {
