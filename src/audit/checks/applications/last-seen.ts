@@ -10,9 +10,9 @@ import { TIMES } from "../common/times.ts";
 import { faultBehindExit, faultsTouching, isInterruption } from "../findings/nearby-fault.ts";
 import {
   failedWriteOf,
-  isStoring,
   lateWriteOf,
   markingCallOf,
+  outboxOf,
   secondAttemptOf,
   type LastEvent,
   lastEventOfCall,
@@ -49,17 +49,12 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
   }
   const facts = own?.facts ?? { lastSeen: lastSeenOf(hop), event: "nothing" };
   const isJoin = isBetweenHalves(hop, exit.timeMs);
-  const storedIn = storeOf(hop);
+  const storedIn = outboxOf(evidence, hop);
   return {
     facts: { ...facts, ending: "exited", releasedBy: releaseOf(hop), isJoin, markedBy, storedIn },
     fault: faultBehindExit(evidence, exit),
     clues: [...clues.filter((clue) => !("exit" in clue)), { exit }],
   };
-}
-
-/** Returns the dependency that has stored an input from outside Kafka. */
-function storeOf({ source, calls }: LastHop): string | undefined {
-  return source === undefined ? calls.find(isStoring)?.endpoint : undefined;
 }
 
 /** Returns the facts about a record that the application dropped while it kept running, rather than at an exit. */

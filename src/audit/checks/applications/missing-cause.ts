@@ -6,7 +6,7 @@ import { causeOf, type NonDelivery } from "../results/non-delivery.ts";
 import { explainTooLarge } from "../findings/failure-cause.ts";
 import type { ObservedNonDelivery } from "./last-seen.ts";
 import type { Explanation, Tally } from "../findings/findings.ts";
-import { generalFix } from "../findings/fix.ts";
+import { clientFix, generalFix } from "../findings/fix.ts";
 import { fixOf } from "../findings/principles.ts";
 import { explainRepetition } from "../findings/repetition-cause.ts";
 import { explainFirstStart, explainResumption } from "../brokers/skipped.ts";
@@ -28,13 +28,13 @@ export function explainerOf(
   areIdsVisible: boolean,
 ): (missing: MissingInput) => Explanation {
   const isReplaced = replacementTestOf(hops);
-  // An application that drops records among others without a fault may have dropped the newest ones too.
-  const hasGaps = all.some(
-    ({ facts, hop }) => facts.event === "no-fault" && hop.next !== undefined,
+  // An application that drops records among others, or since a fault, may have dropped the newest ones too.
+  const isDropping = all.some(
+    ({ facts, hop, fault }) => isUneventful(facts) && (hop.next !== undefined || fault !== null),
   );
   const refine = (missing: MissingInput): MissingInput => {
     if (isReplaced(missing)) return asReplaced(missing);
-    if (hasGaps || !isNewest(missing)) return missing;
+    if (isDropping || !isNewest(missing)) return missing;
     return { ...missing, facts: { ...missing.facts, isNewest: true } };
   };
   return (missing) =>
@@ -136,11 +136,15 @@ function explain(hops: LastHops, missing: MissingInput): Explanation {
  */
 function explainLateStart(
   { evidence }: LastHops,
-  { hop: { source } }: MissingInput,
+  { hop: { source, passedMs }, facts }: MissingInput,
 ): Explanation | undefined {
-  if (source?.fetchesMs.length !== 0) return source && explainResumption(evidence, source);
+  if (source === undefined || facts.lastSeen === "stored") return undefined;
+  if (source.fetchesMs.length > 0) return explainResumption(evidence, source, passedMs);
   const member = evidence.consumers.memberThatJumpedPast(source.log, source.offset);
-  return member && explainFirstStart(evidence, source.log, member);
+  if (member === undefined) return undefined;
+  const fix = clientFix(evidence, member.clientId, ["earliest"]);
+  const cause = { code: "reset-to-end", hadCommitted: false } as const;
+  return explainFirstStart(evidence, source, member) ?? { fault: null, cause, fix };
 }
 
 /**

@@ -28,7 +28,7 @@ export function passedOffsetsOf(evidence: Evidence, progress: GroupProgress): Of
 
 /** Whether an admin client moved the group on purpose, as `kafka-consumer-groups --reset-offsets` does. */
 function isOffsetReset({ readers, isMembershipKnown }: GroupProgress, commit: Commit): boolean {
-  if (commit.isByMember || commit.transaction !== null) return false;
+  if (commit.memberId !== "" || commit.transaction !== null) return false;
   // The group has members, and this commit is from a non-member, so it is an admin's even if the client id is the same.
   if (isMembershipKnown) return true;
   return !readers.some((reader) => reader.clientId === commit.clientId && hasFetched(reader));

@@ -72,44 +72,51 @@ function firstDueOffsetOf(evidence: Evidence, progress: GroupProgress): number {
   const { log, joinedMs } = progress;
   if (wasAddedAfter(evidence, log, joinedMs)) return 0;
   // Only a sink can show that the records between a group and its successor were not needed.
-  const inherited = evidence.consumers.finalCommitBefore(log, joinedMs);
-  const isDue = inherited !== undefined && evidence.activity.lacksSink;
-  return Math.min(firstPositionOf(progress), isDue ? inherited.offset : Infinity);
+  const predecessor = evidence.consumers.predecessorOf(log, joinedMs);
+  const isDue = predecessor !== undefined && evidence.activity.lacksSink;
+  return Math.min(firstPositionOf(progress), isDue ? predecessor.fetched : Infinity);
 }
 
-/** Explains why a group without a commit for a partition began at its end. */
+/** Explains why a group without a commit began after `offset`, if its partition is new or the group has replaced another. */
 export function explainFirstStart(
   evidence: Evidence,
-  log: LogIndex,
+  { log, offset }: Pick<Consumption, "log" | "offset">,
   { joinedMs, clientId }: Pick<GroupProgress, "joinedMs" | "clientId">,
-): Explanation {
+): Explanation | undefined {
   const { cluster, consumers } = evidence;
-  const cause = { code: "reset-to-end", hadCommitted: false } as const;
-  const fix = clientFix(evidence, clientId, ["earliest"]);
   if (wasAddedAfter(evidence, log, joinedMs)) {
     const addedMs = cluster.statesOf(log)[0]?.timeMs ?? Infinity;
-    const fault = cluster.lastFault(["add-partitions"], joinedMs, addedMs);
-    return { fault, cause: { ...cause, addedPartition: `${log.topic}-${log.partition}` }, fix };
+    const addedPartition = `${log.topic}-${log.partition}`;
+    return {
+      fault: cluster.lastFault(["add-partitions"], joinedMs, addedMs),
+      cause: { code: "reset-to-end", hadCommitted: false, addedPartition },
+      fix: clientFix(evidence, clientId, ["earliest"]),
+    };
   }
-  if (consumers.finalCommitBefore(log, joinedMs) === undefined) return { fault: null, cause, fix };
+  if (offset < (consumers.predecessorOf(log, joinedMs)?.committed ?? Infinity)) return undefined;
   const fault = cluster.lastFault(REPOSITIONING_FAULTS, 0, joinedMs);
   return { fault, cause: { code: "new-group" }, fix: generalFix("stable-group") };
 }
 
 /**
  * Explains a record that only an earlier owner of its partition has fetched, as consumers fetch ahead. That owner left it
- * uncommitted, so the mistake is that of the next one, which has resumed past it.
+ * uncommitted, so the mistake is that of the next one, which has resumed past it. That does not hold if the earlier owner had
+ * already moved on to later records (`passedMs`).
  */
 export function explainResumption(
   evidence: Evidence,
-  { log, offset, progress, commitMs, fetchesMs }: Consumption,
+  { log, offset, progress, fetchesMs }: Consumption,
+  passedMs: number,
 ): Explanation | undefined {
   const fetchedMs = fetchesMs.at(-1);
-  if (progress === undefined || commitMs === undefined || fetchedMs === undefined) return undefined;
+  const commit = progress && commitPast(progress, offset);
+  if (progress === undefined || commit === undefined || fetchedMs === undefined) return undefined;
+  const { timeMs: commitMs, memberId } = commit;
   const [earlier, owner] = [fetchedMs, commitMs].map((timeMs) =>
     evidence.owners.at(log, progress.group, timeMs),
   );
-  if (owner === undefined || owner.memberId === earlier?.memberId) return undefined;
+  if (owner === undefined || passedMs < owner.timeMs) return undefined;
+  if (earlier && [owner.memberId, memberId].includes(earlier.memberId)) return undefined;
   const isRead = (each: number): boolean =>
     evidence.fetches
       .of(log, each)
@@ -122,7 +129,9 @@ export function explainResumption(
         ([endOffset, timeMs]) =>
           fetchedMs < timeMs && timeMs <= commitMs && endOffset > offset && !isRead(endOffset - 1),
       ) ?? [];
-  return lookupMs === undefined ? SOUGHT_PAST : explainReset(evidence, progress, offset, lookupMs);
+  return lookupMs === undefined
+    ? SOUGHT_PAST
+    : explainReset(evidence, progress, { first: offset, last: offset }, lookupMs);
 }
 
 /**
@@ -161,27 +170,31 @@ function explain(
           endOffset > lastSkipped && endOffset <= gap.last + 1 && mayBeReset(timeMs),
       ) ?? [];
   if (lookupMs !== undefined) {
-    const reset = explainReset(evidence, progress, gap.first, lookupMs);
+    const reset = explainReset(
+      evidence,
+      progress,
+      { first: gap.first, last: lastSkipped },
+      lookupMs,
+    );
     return { ...reset, fault: loss?.fault ?? reset.fault };
   }
   if (loss !== undefined) return { ...loss, cause: { code: "offsets-reused" } };
   return SOUGHT_PAST;
 }
 
-/** Explains a jump from `offset` to the log end offset that the group's client looked up at `lookupMs`. */
+/** Explains a jump over `gap` to the log end offset that the group's client looked up at `lookupMs`. */
 function explainReset(
   evidence: Evidence,
   progress: GroupProgress,
-  offset: number,
+  gap: OffsetRange,
   lookupMs: number,
 ): Explanation {
   const { log, commits } = progress;
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
   const clientId = consumerOf(progress);
-  const start = explainFirstStart(evidence, log, { joinedMs: progress.joinedMs, clientId });
-  const isSpecific = start.cause.code === "new-group" || "addedPartition" in start.cause;
-  if (previous === undefined && isSpecific) return start;
-  const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= offset;
+  const start = explainFirstStart(evidence, { log, offset: gap.last }, { ...progress, clientId });
+  if (previous === undefined && start !== undefined) return start;
+  const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= gap.first;
   return {
     fault: hasStartedEarlier
       ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)

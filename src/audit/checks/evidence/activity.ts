@@ -39,7 +39,7 @@ export class Activity {
   /** By dependency, whether any call to it has shown an id. */
   readonly showsIds = new Map<string, boolean>();
   readonly frameworks = new Frameworks();
-  /** Whether the events are those of a run that has no sink. */
+  /** Whether the events are those of a run that has neither a sink nor the option `check`. */
   lacksSink = false;
   readonly #calls = new Map<number, Call[]>();
   /** By API, client id and partition, the processes that have sent such requests one after the other. */
@@ -84,12 +84,17 @@ export class Activity {
     return user?.process === UNKNOWN_PROCESS ? undefined : user?.process;
   }
 
+  #readOptions(event: RunEvent): void {
+    if (event.kind === "run-begin") this.lacksSink = true;
+    else if (event.kind === "description")
+      this.lacksSink &&= event.sinks.length === 0 && event.hasCheck !== true;
+  }
+
   #read(event: RunEvent): void {
     const { timeMs } = event;
     this.frameworks.read(event);
-    if (event.kind === "run-begin") this.lacksSink = true;
-    else if (event.kind === "description") this.lacksSink &&= event.sinks.length === 0;
-    else if (event.kind === "request") this.#readRequest(event);
+    this.#readOptions(event);
+    if (event.kind === "request") this.#readRequest(event);
     else if (event.kind === "dependency-call") this.#readCall(event);
     else if (event.kind === "step-begin") this.#stepBeginMs = timeMs;
     else if (event.kind === "step-end") this.#endStep(event.name, timeMs);

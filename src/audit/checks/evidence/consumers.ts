@@ -58,7 +58,8 @@ export interface Commit {
   /** The lowest offset of this commit and all later ones. It ascends even if the group rewinds. */
   lowestOffsetSince: number;
   readonly clientId: string;
-  readonly isByMember: boolean;
+  /** Empty if the client is no member. */
+  readonly memberId: string;
   readonly transaction: TransactionalProducer | null;
 }
 
@@ -161,7 +162,7 @@ export class Consumers {
       const commit = {
         ...positionAt(offset, timeMs),
         clientId,
-        isByMember: memberId !== "",
+        memberId,
         transaction,
       };
       if (!isAcknowledged) {
@@ -223,11 +224,15 @@ export class Consumers {
       });
   }
 
-  /** Returns the last commit of the group with members that has most recently stopped committing a partition before `timeMs`. */
-  finalCommitBefore(log: LogIndex, timeMs: number): Commit | undefined {
+  /** Returns how far the group with members has come that has most recently stopped committing a partition before `timeMs`. */
+  predecessorOf(log: LogIndex, timeMs: number): { committed: number; fetched: number } | undefined {
     return [...(this.#groups.get(log)?.values() ?? [])]
-      .flatMap(({ assignees, commits }) => (assignees.size > 0 ? commits.slice(-1) : []))
-      .filter(({ repeatedMs }) => repeatedMs < timeMs && timeMs < Infinity)
+      .flatMap(({ assignees, commits, lastDeliveredOffset }) => {
+        const { offset = 0, repeatedMs = Infinity } = commits.at(-1) ?? {};
+        const hasEnded = assignees.size > 0 && repeatedMs < timeMs && timeMs < Infinity;
+        const fetched = Math.max(offset, lastDeliveredOffset + 1);
+        return hasEnded ? { committed: offset, fetched, repeatedMs } : [];
+      })
       .sort((a, b) => b.repeatedMs - a.repeatedMs)[0];
   }
 

@@ -92,9 +92,18 @@ export function storingCallOf({ calls }: Pick<LastHop, "calls">): Call | undefin
 }
 
 /** Whether a call is a write that has succeeded. Plain TCP never counts, because its responses are not parsed. */
-export function isStoring(call: Call): boolean {
+function isStoring(call: Call): boolean {
   const { operation, effect, protocol } = call;
   return !READS.has(operation) && effect === "applied" && protocol !== "tcp" && !hasFailed(call);
+}
+
+/** Returns the database that has stored an input from outside Kafka, if a relay marks or deletes such rows, as that of a neighbour. */
+export function outboxOf({ activity }: Evidence, hop: LastHop): string | undefined {
+  const stored = hop.source === undefined ? hop.calls.find(isStoring) : undefined;
+  const hasRelay = [hop.previous, hop.next]
+    .flatMap((input) => activity.callsOf(input ?? -1))
+    .some(({ endpoint, operation }) => endpoint === stored?.endpoint && CHANGES.has(operation));
+  return hasRelay ? stored?.endpoint : undefined;
 }
 
 /** Returns the last statement that has changed or deleted a record after it was stored, if that has taken effect. */

@@ -141,14 +141,13 @@ export class ObservedTraffic implements TrafficView {
     );
   }
 
-  /** Whether a process has left a group for a new one with the same topics, as a random group id does at each start. */
-  isReplaced({ lastMs, topics, processes }: GroupTraffic): boolean {
-    return this.committingGroups.some(
-      (next) =>
-        next.firstMs > lastMs &&
-        topics.isSubsetOf(next.topics) &&
-        !processes.isDisjointFrom(next.processes),
-    );
+  /** Whether a member has left its group for a new one with the same topics, as a random group id does at each start. */
+  isReplaced(group: GroupTraffic): boolean {
+    const succeeds = (next: GroupTraffic): boolean =>
+      next.firstMs > group.lastMs &&
+      group.topics.isSubsetOf(next.topics) &&
+      !group.processes.isDisjointFrom(next.processes);
+    return hasAny(group, MEMBER_APIS) && this.committingGroups.some(succeeds);
   }
 
   read(event: RunEvent): void {

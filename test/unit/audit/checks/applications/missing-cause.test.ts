@@ -31,7 +31,7 @@ describe("a record that its first owner has fetched ahead, and left uncommitted,
   test("was sought past if the next owner resumes behind it", async () => {
     const script = afterRestart("billing");
     script.fetch(2, 3);
-    script.commit(4);
+    script.commit(4, { memberId: "second" });
     expect(await errorsOf(script, [0, 2, 3])).toMatchObject([
       { causeCode: "sought-past", fix: { changes: [] } },
     ]);
@@ -40,10 +40,16 @@ describe("a record that its first owner has fetched ahead, and left uncommitted,
   test("is not blamed on a jump if the next owner has fetched it", async () => {
     const script = afterRestart("billing");
     script.fetch(1, 3);
-    script.commit(4);
+    script.commit(4, { memberId: "second" });
     expect(await errorsOf(script, [0, 2, 3])).toMatchObject([
       { causeCode: "committed-after-rebalance" },
     ]);
+  });
+
+  test("is not blamed on the next owner if the first has committed it after the handover", async () => {
+    const script = afterRestart("billing");
+    script.commit(4);
+    expect((await errorsOf(script, [0, 2, 3]))[0]?.causeCode).toMatch(/^(exited|committed)-/);
   });
 
   test.for([
@@ -54,7 +60,7 @@ describe("a record that its first owner has fetched ahead, and left uncommitted,
     script.lookUpLatest();
     script.send(IDS.slice(2), { clientId: FEED_CLIENT_ID });
     script.fetch(2, 3);
-    script.commit(4, { group });
+    script.commit(4, { group, memberId: "second" });
     expect(await errorsOf(script, [0, 2, 3])).toMatchObject([
       { causeCode, fix: { changes: [change] } },
     ]);
@@ -72,7 +78,10 @@ test.for([
   ]);
 });
 
-test("a row of an outbox whose send a kill has interrupted must be resumed", async () => {
+test.for([
+  ["an outbox", "UPDATE", "keep-stored"],
+  ["a table without a relay", "INSERT", "wait-for-ack"],
+])("a row of %s whose send a kill has interrupted: after %s, %s", async ([, operation, change]) => {
   const script = new Script();
   const insert = {
     kind: "dependency-call",
@@ -92,7 +101,18 @@ test("a row of an outbox whose send a kill has interrupted must be resumed", asy
   script.fault("application-crash");
   script.wait(1_000);
   script.send(["103", "104"], { connection: "second" });
-  const [finding] = await errorsOf(script, [0, 2, 3], [insert]);
-  expect(finding?.fix.changes).toEqual(["keep-stored"]);
-  expect(finding?.cause).toContain("They were stored in db. The process then ended");
+  const neighbour = { ...insert, operation: operation!, inputs: [0] };
+  const [finding] = await errorsOf(script, [0, 2, 3], [neighbour, insert]);
+  expect(finding?.fix.changes).toEqual([change]);
+  expect(finding?.cause.includes("They were stored in db.")).toBe(change === "keep-stored");
+});
+
+test("a later group that skips only what an earlier one has committed has not replaced it", async () => {
+  const script = afterFetch();
+  script.commit(4);
+  const dashboard = { group: "dashboard", clientId: "dashboard" };
+  script.join(dashboard);
+  script.lookUpLatest("dashboard");
+  script.commit(4, dashboard);
+  expect((await script.audit()).findings).toMatchObject([{ causeCode: "reset-to-end" }]);
 });
