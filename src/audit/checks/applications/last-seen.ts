@@ -12,6 +12,7 @@ import {
   failedWriteOf,
   lateWriteOf,
   markingCallOf,
+  outboxOf,
   secondAttemptOf,
   type LastEvent,
   lastEventOfCall,
@@ -48,8 +49,9 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
   }
   const facts = own?.facts ?? { lastSeen: lastSeenOf(hop), event: "nothing" };
   const isJoin = isBetweenHalves(hop, exit.timeMs);
+  const storedIn = outboxOf(evidence, hop);
   return {
-    facts: { ...facts, ending: "exited", releasedBy: releaseOf(hop), isJoin, markedBy },
+    facts: { ...facts, ending: "exited", releasedBy: releaseOf(hop), isJoin, markedBy, storedIn },
     fault: faultBehindExit(evidence, exit),
     clues: [...clues.filter((clue) => !("exit" in clue)), { exit }],
   };
@@ -124,12 +126,12 @@ function irregularInputBeside({ arrivals }: LastHops, hop: LastHop): LastEvent |
 }
 
 function rebalanceDuring(
-  { fetches, activity }: Evidence,
+  { owners, activity }: Evidence,
   hop: LastHop,
   [fromMs, toMs]: InFlightPeriod,
   faults: readonly RecordedFault[],
 ): LastEvent | undefined {
-  const all = hop.source === undefined ? [] : fetches.rebalancesMsOf(hop.source.log);
+  const all = hop.source === undefined ? [] : owners.rebalancesMsOf(hop.source.log);
   const timeMs = all.find((each) => fromMs <= each && each <= toMs);
   if (timeMs === undefined) return undefined;
   return {

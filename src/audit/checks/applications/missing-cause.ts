@@ -9,7 +9,7 @@ import type { Explanation, Tally } from "../findings/findings.ts";
 import { clientFix, generalFix } from "../findings/fix.ts";
 import { fixOf } from "../findings/principles.ts";
 import { explainRepetition } from "../findings/repetition-cause.ts";
-import { explainAddedPartition } from "../brokers/skipped.ts";
+import { explainFirstStart, explainResumption } from "../brokers/skipped.ts";
 
 /** An input that has not arrived. */
 export interface MissingInput extends ObservedNonDelivery {
@@ -21,17 +21,33 @@ export interface MissingInput extends ObservedNonDelivery {
   readonly known: Tally | undefined;
 }
 
-/** Returns a function that explains a missing record. */
+/** Returns a function that explains each of the missing records in `all`. */
 export function explainerOf(
   hops: LastHops,
+  all: readonly MissingInput[],
   areIdsVisible: boolean,
 ): (missing: MissingInput) => Explanation {
   const isReplaced = replacementTestOf(hops);
+  // An application that drops records among others, or since a fault, may have dropped the newest ones too.
+  const isDropping = all.some(
+    ({ facts, hop, fault }) => isUneventful(facts) && (hop.next !== undefined || fault !== null),
+  );
+  const refine = (missing: MissingInput): MissingInput => {
+    if (isReplaced(missing)) return asReplaced(missing);
+    if (isDropping || !isNewest(missing)) return missing;
+    return { ...missing, facts: { ...missing.facts, isNewest: true } };
+  };
   return (missing) =>
     explainWithoutLastHop(hops, missing, areIdsVisible) ??
     explainByItself(hops, missing) ??
     explainRemoval(hops, missing) ??
-    explain(hops, isReplaced(missing) ? asReplaced(missing) : missing);
+    explain(hops, refine(missing));
+}
+
+function isNewest({ facts, hop: { previous, passedMs, next } }: MissingInput): boolean {
+  const isCommitted = facts.lastSeen === "fetched" && facts.ending === "committed";
+  const isLast = previous !== undefined && next === undefined && passedMs === Infinity;
+  return isCommitted && isLast && isUneventful(facts);
 }
 
 function isUneventful({ event, ending }: NonDelivery): boolean {
@@ -114,18 +130,21 @@ function explain(hops: LastHops, missing: MissingInput): Explanation {
   return { fault, cause: causeOf(facts), fix, proof: { input, clues } };
 }
 
-/** Explains a record that a consumer skipped by starting at the log end. `findSkipped` misses that if the group has not committed. */
+/**
+ * Explains a record that a consumer has skipped at its start. `findSkipped` misses that if the group has not committed, or if
+ * an earlier consumer has fetched the record.
+ */
 function explainLateStart(
   { evidence }: LastHops,
-  { hop: { source } }: MissingInput,
+  { hop: { source, passedMs }, facts }: MissingInput,
 ): Explanation | undefined {
-  if (source?.fetchesMs.length !== 0) return undefined;
+  if (source === undefined || facts.lastSeen === "stored") return undefined;
+  if (source.fetchesMs.length > 0) return explainResumption(evidence, source, passedMs);
   const member = evidence.consumers.memberThatJumpedPast(source.log, source.offset);
   if (member === undefined) return undefined;
-  const added = explainAddedPartition(evidence, source.log, member);
-  if (added !== undefined) return added;
   const fix = clientFix(evidence, member.clientId, ["earliest"]);
-  return { fault: null, cause: { code: "reset-to-end", hadCommitted: false }, fix };
+  const cause = { code: "reset-to-end", hadCommitted: false } as const;
+  return explainFirstStart(evidence, source, member) ?? { fault: null, cause, fix };
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   vanishedWithin,
 } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import type { Consumption } from "../evidence/last-hops.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { GroupCommits } from "../findings/check.ts";
 import type { Explanation, Findings } from "../findings/findings.ts";
@@ -26,6 +27,8 @@ const REPOSITIONING_FAULTS: readonly FaultKind[] = [
   "kill",
   "power-off",
 ];
+
+const SOUGHT_PAST: Explanation = { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
 
 /** Reports the records that a group has committed past although none of its members fetched them. */
 export function findSkipped(
@@ -66,24 +69,69 @@ export function findSkipped(
 
 /** Returns the offset from which on the group had to read. A new group may leave out the records below it. */
 function firstDueOffsetOf(evidence: Evidence, progress: GroupProgress): number {
-  return wasAddedAfter(evidence, progress.log, progress.joinedMs) ? 0 : firstPositionOf(progress);
+  const { log, joinedMs } = progress;
+  if (wasAddedAfter(evidence, log, joinedMs)) return 0;
+  // Only a sink can show that the records between a group and its successor were not needed.
+  const predecessor = evidence.consumers.predecessorOf(log, joinedMs);
+  const isDue = predecessor !== undefined && evidence.activity.lacksSink;
+  return Math.min(firstPositionOf(progress), isDue ? predecessor.fetched : Infinity);
 }
 
-/** Explains why a group without a commit began at the end of a partition, if that was added after the group had joined. */
-export function explainAddedPartition(
+/** Explains why a group without a commit began after `offset`, if its partition is new or the group has replaced another. */
+export function explainFirstStart(
   evidence: Evidence,
-  log: LogIndex,
+  { log, offset }: Pick<Consumption, "log" | "offset">,
   { joinedMs, clientId }: Pick<GroupProgress, "joinedMs" | "clientId">,
 ): Explanation | undefined {
-  if (!wasAddedAfter(evidence, log, joinedMs)) return undefined;
-  const { cluster } = evidence;
-  const addedMs = cluster.statesOf(log)[0]?.timeMs ?? Infinity;
-  const addedPartition = `${log.topic}-${log.partition}`;
-  return {
-    fault: cluster.lastFault(["add-partitions"], joinedMs, addedMs),
-    cause: { code: "reset-to-end", hadCommitted: false, addedPartition },
-    fix: clientFix(evidence, clientId, ["earliest"]),
-  };
+  const { cluster, consumers } = evidence;
+  if (wasAddedAfter(evidence, log, joinedMs)) {
+    const addedMs = cluster.statesOf(log)[0]?.timeMs ?? Infinity;
+    const addedPartition = `${log.topic}-${log.partition}`;
+    return {
+      fault: cluster.lastFault(["add-partitions"], joinedMs, addedMs),
+      cause: { code: "reset-to-end", hadCommitted: false, addedPartition },
+      fix: clientFix(evidence, clientId, ["earliest"]),
+    };
+  }
+  if (offset < (consumers.predecessorOf(log, joinedMs)?.committed ?? Infinity)) return undefined;
+  const fault = cluster.lastFault(REPOSITIONING_FAULTS, 0, joinedMs);
+  return { fault, cause: { code: "new-group" }, fix: generalFix("stable-group") };
+}
+
+/**
+ * Explains a record that only an earlier owner of its partition has fetched, as consumers fetch ahead. That owner left it
+ * uncommitted, so the mistake is that of the next one, which has resumed past it. That does not hold if the earlier owner had
+ * already moved on to later records (`passedMs`).
+ */
+export function explainResumption(
+  evidence: Evidence,
+  { log, offset, progress, fetchesMs }: Consumption,
+  passedMs: number,
+): Explanation | undefined {
+  const fetchedMs = fetchesMs.at(-1);
+  const commit = progress && commitPast(progress, offset);
+  if (progress === undefined || commit === undefined || fetchedMs === undefined) return undefined;
+  const { timeMs: commitMs, memberId } = commit;
+  const [earlier, owner] = [fetchedMs, commitMs].map((timeMs) =>
+    evidence.owners.at(log, progress.group, timeMs),
+  );
+  if (owner === undefined || passedMs < owner.timeMs) return undefined;
+  if (earlier && [owner.memberId, memberId].includes(earlier.memberId)) return undefined;
+  const isRead = (each: number): boolean =>
+    evidence.fetches
+      .of(log, each)
+      .some(({ clientId, timeMs }) => clientId === owner.clientId && timeMs > fetchedMs);
+  if (isRead(offset)) return undefined;
+  const [, lookupMs] =
+    progress.readers
+      .flatMap(({ latestLookups }) => [...latestLookups])
+      .find(
+        ([endOffset, timeMs]) =>
+          fetchedMs < timeMs && timeMs <= commitMs && endOffset > offset && !isRead(endOffset - 1),
+      ) ?? [];
+  return lookupMs === undefined
+    ? SOUGHT_PAST
+    : explainReset(evidence, progress, { first: offset, last: offset }, lookupMs);
 }
 
 /**
@@ -122,14 +170,19 @@ function explain(
           endOffset > lastSkipped && endOffset <= gap.last + 1 && mayBeReset(timeMs),
       ) ?? [];
   if (lookupMs !== undefined) {
-    const reset = explainReset(evidence, progress, gap, lookupMs);
+    const reset = explainReset(
+      evidence,
+      progress,
+      { first: gap.first, last: lastSkipped },
+      lookupMs,
+    );
     return { ...reset, fault: loss?.fault ?? reset.fault };
   }
   if (loss !== undefined) return { ...loss, cause: { code: "offsets-reused" } };
-  return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
+  return SOUGHT_PAST;
 }
 
-/** Explains a `gap` that ends at the log end offset that the group's client looked up at `lookupMs`. */
+/** Explains a jump over `gap` to the log end offset that the group's client looked up at `lookupMs`. */
 function explainReset(
   evidence: Evidence,
   progress: GroupProgress,
@@ -139,8 +192,8 @@ function explainReset(
   const { log, commits } = progress;
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
   const clientId = consumerOf(progress);
-  const added = explainAddedPartition(evidence, log, { joinedMs: progress.joinedMs, clientId });
-  if (previous === undefined && added !== undefined) return added;
+  const start = explainFirstStart(evidence, { log, offset: gap.last }, { ...progress, clientId });
+  if (previous === undefined && start !== undefined) return start;
   const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= gap.first;
   return {
     fault: hasStartedEarlier

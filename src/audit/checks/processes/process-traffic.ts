@@ -63,6 +63,7 @@ export interface GroupTraffic {
   readonly topics: Set<string>;
   readonly processes: Set<ProcessTraffic>;
   readonly firstMs: number;
+  lastMs: number;
   /** The APIs of the requests that have named a member. */
   readonly memberApis: Set<string>;
 }
@@ -138,6 +139,15 @@ export class ObservedTraffic implements TrafficView {
     return [...this.groups.values()].filter(
       ({ apis }) => apis.size === 1 && apis.has("FindCoordinator"),
     );
+  }
+
+  /** Whether a member has left its group for a new one with the same topics, as a random group id does at each start. */
+  isReplaced(group: GroupTraffic): boolean {
+    const succeeds = (next: GroupTraffic): boolean =>
+      next.firstMs > group.lastMs &&
+      group.topics.isSubsetOf(next.topics) &&
+      !group.processes.isDisjointFrom(next.processes);
+    return hasAny(group, MEMBER_APIS) && this.committingGroups.some(succeeds);
   }
 
   read(event: RunEvent): void {
@@ -294,8 +304,10 @@ export class ObservedTraffic implements TrafficView {
         topics: new Set(),
         processes: new Set(),
         firstMs: timestampMs,
+        lastMs: timestampMs,
       };
       this.groups.set(name, group);
+      group.lastMs = Math.max(group.lastMs, timestampMs);
       group.apis.add(api);
       if (sender.memberId !== undefined) group.memberApis.add(api);
       group.processes.add(process);
