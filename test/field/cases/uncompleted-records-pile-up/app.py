@@ -14,6 +14,7 @@ THROTTLE_S = 5
 
 consumer = Consumer({**CLIENT, "group.id": "pipeline", "enable.auto.commit": False})
 waiting = queue.SimpleQueue()
+completed = queue.SimpleQueue()
 uncompleted = defaultdict(set)
 lock = threading.Lock()
 
@@ -23,7 +24,17 @@ def complete(record):
         offsets = uncompleted[record.partition()]
         offsets.discard(record.offset())
         oldest = min(offsets, default=record.offset() + 1)
-    consumer.commit(offsets=[TopicPartition("in", record.partition(), oldest)], asynchronous=True)
+    completed.put(TopicPartition("in", record.partition(), oldest))
+
+
+def commit_completed():
+    """Runs between two polls: in confluent-kafka 2.16, another thread's commit() can wait for as long as the polls go on."""
+    latest = {}
+    while not completed.empty():
+        position = completed.get()
+        latest[position.partition] = position
+    if latest:
+        consumer.commit(offsets=list(latest.values()), asynchronous=True)
 
 
 def run_pipeline():
@@ -56,6 +67,7 @@ pipeline.start()
 consumer.subscribe(["in"])
 try:
     while pipeline.is_alive() and not stopping.is_set():
+        commit_completed()
         for record in next_records():
             if record.error():
                 raise KafkaException(record.error())
@@ -65,4 +77,5 @@ try:
 finally:
     waiting.put(None)
     pipeline.join()
+    commit_completed()
     consumer.close()
