@@ -30,6 +30,8 @@ export class Backlog {
   readonly #firstNewOffsets = new Map<number, number>();
   /** The sinks that have an output of new input. */
   readonly #currentSinks = new Set<string>();
+  /** The old inputs that have been delivered again during the wait. */
+  readonly #repeated = new Set<number>();
   #outputCount: number;
   /**
    * The total number of outputs up to which a duplicate counts as progress. A consumer may reprocess all old input once,
@@ -82,7 +84,7 @@ export class Backlog {
     return isOld;
   }
 
-  #readOutputs({ sink, arrived }: SinkReadEvent): boolean {
+  #readOutputs({ sink, arrived, repeated = [] }: SinkReadEvent): boolean {
     const { justArrived, newestArrived, arrivalCount } = this.#work.deliveries;
     if (arrived.some((input) => input >= this.firstNewInput)) this.#currentSinks.add(sink);
     const isReplay =
@@ -90,7 +92,10 @@ export class Backlog {
       !this.#currentSinks.has(sink) &&
       this.#outputCount < Math.min(arrivalCount, this.#maxOutputCount);
     this.#outputCount = Math.max(this.#outputCount, arrivalCount);
-    return isReplay || justArrived.some((input) => input < this.firstNewInput);
+    // One partition may be read again from its last commit while the others deliver new input. Each input counts once.
+    const again = repeated.filter((each) => each < this.firstNewInput && !this.#repeated.has(each));
+    for (const input of again) this.#repeated.add(input);
+    return isReplay || again.length > 0 || justArrived.some((input) => input < this.firstNewInput);
   }
 
   #readLag(lag: GroupLagEvent): boolean {

@@ -56,6 +56,8 @@ export class SinkWatcher {
   /** The max number of outputs that a scan has found, and by input that of its different outputs. */
   #arrivalCount = 0;
   readonly #outputCounts = new Map<number, number>();
+  /** By input, the max number of outputs that a scan has found, if that is more than one. */
+  readonly #copyCounts = new Map<number, number>();
 
   constructor(options: WatcherOptions) {
     this.#options = options;
@@ -141,6 +143,14 @@ export class SinkWatcher {
     };
     const ambiguous = new Set<number>();
     const scan = this.#scan;
+    const copies = new Set<number>();
+    const noteCopy = (input: number): void => {
+      const count = (scan.copyCounts.get(input) ?? 0) + 1;
+      scan.copyCounts.set(input, count);
+      if (count <= (this.#copyCounts.get(input) ?? 1)) return;
+      this.#copyCounts.set(input, count);
+      copies.add(input);
+    };
     let error: string | null = null;
     try {
       await sink.read(
@@ -150,6 +160,7 @@ export class SinkWatcher {
             { ambiguous, isFinal: false },
             (input, digest) => {
               note(input, scan.counter.add(input, digest));
+              noteCopy(input);
               scan.arrivalCount += 1;
             },
           );
@@ -171,7 +182,8 @@ export class SinkWatcher {
     // The end of the run has cut this read short.
     if (this.#stopped.signal.aborted) error = null;
     const arrivalCount = (this.#arrivalCount = Math.max(this.#arrivalCount, scan.arrivalCount));
-    const read = { arrived, withdrawn, arrivalCount, isRescan: hasRestarted, error };
+    const repeated = copies.size > 0 ? [...copies] : undefined;
+    const read = { arrived, repeated, withdrawn, arrivalCount, isRescan: hasRestarted, error };
     timeline.append({ kind: "sink-read", sink: name, ...read });
   }
 
@@ -240,5 +252,6 @@ export class SinkWatcher {
 }
 
 function newScan(startMs: number) {
-  return { startMs, textCount: 0, arrivalCount: 0, counter: new OutputCounter() };
+  const copyCounts = new Map<number, number>();
+  return { startMs, textCount: 0, arrivalCount: 0, copyCounts, counter: new OutputCounter() };
 }

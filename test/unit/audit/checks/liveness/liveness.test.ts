@@ -288,6 +288,21 @@ describe("one-wait: the clock", () => {
     expect([run.liveness.lastStatus, run.waitedMs]).toEqual([RECOVERED, 100_000]);
   });
 
+  test.for([
+    ["its old input", (second: number) => second - 1, "recovered"],
+    ["one input for ever", () => 0, "stalled"],
+  ] as const)("a partition that replays %s beside a healthy one", ([, inputAt, state]) => {
+    const run = pipeline();
+    run.accept(...Array.from({ length: 120 }, () => 0));
+    run.deliver();
+    run.wait("recovery", (second) => {
+      run.accept(0, 1);
+      if (second >= 120) run.deliver();
+      else run.deliver((partition) => partition === 1, { repeated: [inputAt(second)] });
+    });
+    expect(run.liveness.lastStatus.state).toBe(state);
+  });
+
   describe("a request timeout of ten minutes", () => {
     const IGNORED = { fault: "blackhole", errors: null } as const;
 

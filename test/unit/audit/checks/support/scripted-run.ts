@@ -141,17 +141,18 @@ export class ScriptedRun {
   /** Reads the sink, and finds the pending inputs that pass the filter, and some repeated outputs. */
   deliver(
     filter: (partition: number, input: number) => boolean = () => true,
-    { repeatCount = 0, error = null as string | null } = {},
+    { repeatCount = 0, repeated = [] as number[], error = null as string | null } = {},
   ): void {
     const arrived = [...this.pending].flatMap(([input, partition]) =>
       filter(partition, input) ? input : [],
     );
     for (const input of arrived) this.pending.delete(input);
-    this.#outputCount += arrived.length + repeatCount;
+    this.#outputCount += arrived.length + repeatCount + repeated.length;
     this.append({
       kind: "sink-read",
       sink: "sink",
       arrived,
+      repeated,
       arrivalCount: this.#outputCount,
       error,
     });

@@ -18,7 +18,7 @@ import { httpRequest } from "../../../../../src/run/application/delivery/common/
 import { ExecSink } from "../../../../../src/run/application/delivery/sinks/exec.ts";
 import type { DeliveryOptions } from "../../../../../src/run/application/delivery/spec.ts";
 import type { DeliveryTrackerDependencies } from "../../../../../src/run/application/delivery/tracker.ts";
-import type { RunFact } from "../../../../../src/timeline/run-events.ts";
+import type { RunEvent, RunFact } from "../../../../../src/timeline/run-events.ts";
 import type { EventReader } from "../../../../../src/timeline/writer.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { until } from "../../../../support/until.ts";
@@ -39,7 +39,8 @@ async function prepare(
   writeStdin = (_line: string) => Promise.resolve(false),
 ) {
   const clock = new ManualClock();
-  const { tracker, append } = trackerWithTimeline(options, { clock, writeStdin });
+  const events: RunEvent[] = [];
+  const { tracker, append } = trackerWithTimeline(options, { clock, writeStdin }, events);
   await tracker.prepare();
   const print = (line: string, process = "application") =>
     tracker.onOutput({ timeMs: clock.wallMs(), process, stream: "stdout", text: line });
@@ -55,7 +56,7 @@ async function prepare(
     return poll();
   };
   const finalSink = async () => (await finish(tracker)).sinks[0]!.contents!;
-  return { tracker, append, clock, print, accept, poll, pollLater, finalSink };
+  return { events, tracker, append, clock, print, accept, poll, pollLater, finalSink };
 }
 
 async function listen(server: Server): Promise<number> {
@@ -158,6 +159,19 @@ describe("accepted ids", () => {
     for (const side of ["debit", "credit", "debit"]) print(`done a ${side}`);
     await pollLater();
     expect((await pollLater()).sinks[0]!.seenCount(0)).toBe(2);
+  });
+
+  test("a poll reports a repeated output once, however often it is read", async () => {
+    const { print, accept, pollLater, events } = await prepare({
+      accepted,
+      expect: ["stdout:done (.*)"],
+    });
+    accept("a", "b", "pending");
+    for (const id of ["a", "b", "b"]) print(`done ${id}`);
+    await pollLater();
+    await pollLater();
+    const reads = events.filter((event) => event.kind === "sink-read");
+    expect(reads.flatMap(({ repeated = [] }) => repeated)).toEqual([1]);
   });
 
   test("short reported ids need a location", async () => {
