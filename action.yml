@@ -10,7 +10,7 @@ inputs:
   archive:
     description: >-
       The path or URL of Holdfast's archive for the runner's platform.
-      Without it, the action builds its own checkout, which needs Node 26 or later.
+      Without it, the action builds its own checkout, which needs Node 26.10 or later.
   sha256:
     description: The checksum that the archive must have
   working-directory:

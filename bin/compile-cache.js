@@ -24,5 +24,5 @@ try {
     enableCompileCache(cache);
   }
 } catch {
-  // The installation is read-only, or has not been built. The program runs without a cache.
+  // The installation is read-only. The program runs without a cache.
 }

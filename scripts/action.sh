@@ -62,7 +62,7 @@ build_checkout() {
   holdfast=$GITHUB_ACTION_PATH/bin/holdfast
   [ ! -f "$GITHUB_ACTION_PATH/dist/bin/holdfast.js" ] || return 0
   (cd "$GITHUB_ACTION_PATH" && npm ci --ignore-scripts --include=dev && npm run --silent bundle) ||
-    broken "Holdfast could not be built; set up Node 26 or later before this step, or set the input archive."
+    broken "Holdfast could not be built; set up Node 26.10 or later before this step, or set the input archive."
 }
 
 # Copies the files that may be shared from the report directory $1 to $2. They are listed, so that the evidence, which

@@ -76,6 +76,7 @@ const [consoleFiles, ...bundles] = await Promise.all([
   bundlePrograms((name) => BROKER_ENTRIES.has(name)),
   bundlePrograms((name) => !BROKER_ENTRIES.has(name)),
   bundleForwarder(),
+  bundlePlatformCheck(),
   bundleLibrary(),
   bundleFixture(),
 ]);
@@ -119,6 +120,17 @@ function bundleForwarder() {
     entryPoints: ["src/run/application/compose/forwarder-main.ts"],
     outfile: "dist/bin/forwarder.cjs",
     format: "iife",
+  });
+}
+
+/** Builds the check that the launchers run first (bin/check-platform.js), for a Node that is too old for the rest. */
+function bundlePlatformCheck() {
+  return build({
+    ...common,
+    entryPoints: ["src/server/process/platform.ts"],
+    outfile: "dist/bin/platform.cjs",
+    format: "cjs",
+    target: "node16",
   });
 }
 

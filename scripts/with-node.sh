@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs a command with the release line of Node that the image and the artifacts carry first on the PATH. Unless the installed
-# Node belongs to that line and can be copied into the artifacts, which Homebrew's cannot, it is downloaded once, from npm.
+# Node belongs to that line, runs Holdfast and can be copied into the artifacts, which Homebrew's cannot, it is downloaded once,
+# from npm.
 #
 #   with-node.sh COMMAND...
 set -euo pipefail
@@ -8,7 +9,9 @@ version=26.15.1
 line=${version%%.*}
 
 can_be_copied() (
-  cd "$(dirname "$0")" && node --eval 'require("./artifacts/runtime.mjs").findRuntime()' 2>/dev/null
+  cd "$(dirname "$0")" && node --eval '
+    assert.equal(require("../src/server/process/platform.ts").whyPlatformIsUnsupported(), null);
+    require("./artifacts/runtime.mjs").findRuntime()' 2>/dev/null
 )
 
 if [[ $(node --version) != "v$line".* ]] || ! can_be_copied; then

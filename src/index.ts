@@ -1,4 +1,5 @@
 import { ObservedCluster, type ObserveOptions } from "./kit/control/client/observed-cluster.ts";
+import { checkPlatform } from "./kit/control/client/start-cluster.ts";
 import type { ExplorationDetails } from "./audit/report/model/exploration.ts";
 import type { RunReport } from "./audit/report/model/reporter.ts";
 import type { ExploreOptions } from "./run/engine/explore/options.ts";
@@ -135,6 +136,7 @@ export type {
  * expect((await traffic.stop()).lost).toEqual([]);
  */
 export async function observeCluster(options: ObserveOptions): Promise<ObservedCluster> {
+  checkPlatform();
   // Imported lazily, so that a test that only starts a cluster never loads the protocol's codecs.
   const { ClusterObserver } = await import("./client/cluster-observer.ts");
   return new ObservedCluster(await ClusterObserver.open(options));
@@ -156,6 +158,7 @@ export async function observeCluster(options: ObserveOptions): Promise<ObservedC
  * expect(report).toHaveNoDataLoss();
  */
 export async function run(options: RunOptions): Promise<RunReport> {
+  checkPlatform();
   // Imported lazily, so that a test that only starts a cluster never loads the runner.
   const runner = await import("./run/engine/run.ts");
   return runner.runInTest(options);
@@ -180,6 +183,7 @@ export async function run(options: RunOptions): Promise<RunReport> {
 export async function explore(
   options: ExploreOptions,
 ): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
+  checkPlatform();
   const explorer = await import("./run/engine/explore/explore.ts");
   return explorer.explore(options);
 }
@@ -191,6 +195,7 @@ export async function explore(
  * The broker shares this process's event loop and timers. To inject faults, use `startCluster`.
  */
 export async function createBroker(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
+  checkPlatform();
   // Imported lazily, so that a test that only starts a cluster never loads the broker.
   const { startEmbeddedBroker } = await import("./server/process/embedded.ts");
   return startEmbeddedBroker(options);

@@ -1,6 +1,5 @@
 // The entry point of bin/holdfast.
 import type { Command } from "commander";
-import { whyPlatformIsUnsupported } from "../server/process/platform.ts";
 import { auditCommand } from "./cluster/audit.ts";
 import { clusterCommand } from "./cluster/command.ts";
 import { ignoreClosedOutput } from "./common/output.ts";
@@ -8,13 +7,8 @@ import { runCommandLine } from "./common/run.ts";
 import { rootCommand } from "./root-command.ts";
 
 ignoreClosedOutput();
-const unsupported = whyPlatformIsUnsupported();
-if (unsupported === null) {
-  await runCommandLine(await programFor(process.argv[2]), process.argv.slice(2));
-} else {
-  process.stderr.write(`${unsupported}\n`);
-  process.exitCode = 1;
-}
+const program = await programFor(process.argv[2]);
+await runCommandLine(program, process.argv.slice(2));
 
 /** A test runs `cluster` and `audit` again and again, so these two do not wait for the other commands to load. */
 async function programFor(name: string | undefined): Promise<Command> {

@@ -1,6 +1,7 @@
 // The entry point holdfast-kafka/test: Vitest's `test` with a cluster for each test, and its `expect` with the matcher.
 import { test as base, expect, inject, type TestAPI, type TestContext } from "vitest";
 import { type Cluster, type ClusterOptions, startCluster } from "../index.ts";
+import { whyPlatformIsUnsupported } from "../server/process/platform.ts";
 import { describeCluster } from "./failed-test.ts";
 import { toHaveNoDataLoss } from "./matchers.ts";
 
@@ -24,6 +25,9 @@ const CLOSE_TIMEOUT_MS = 120_000;
 
 type Test = TestAPI<HoldfastFixtures>;
 const testsByFile = new Map<string | undefined, Test>();
+
+const unsupported = whyPlatformIsUnsupported();
+if (unsupported !== null) throw new Error(unsupported);
 
 expect.extend({ toHaveNoDataLoss });
 export { expect };

@@ -3,7 +3,6 @@ import { ClusterError } from "../../client/errors.ts";
 import { checkSchemaFiles } from "../application/delivery/spec.ts";
 import type { CodedDoubt } from "../../audit/checks/findings/doubt.ts";
 import { RunViews } from "../../audit/checks/trial/views.ts";
-import { checkPlatform } from "../../kit/control/client/start-cluster.ts";
 import { limitOf, splitBySupport } from "../../faults/target-limits.ts";
 import { printableLines } from "../../audit/report/text/printable.ts";
 import type { Reporter, RunReport } from "../../audit/report/model/reporter.ts";
@@ -41,7 +40,6 @@ export function run(options: RunOptions): Promise<RunReport> {
  * instead of flags.
  */
 export async function runInTest(options: RunOptions): Promise<RunReport> {
-  checkPlatform();
   const printed = new Set<string>();
   const reporter: Reporter = {
     onRun: () => reporter,
@@ -77,7 +75,6 @@ export async function replayRun(
   options: RunOptions,
   replay: Replay | undefined,
 ): Promise<RunReport> {
-  checkPlatform();
   const directory = reportDirectoryOf(options);
   return await withReportDirectory(directory, async () => {
     let config: RunConfig;

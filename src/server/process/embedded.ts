@@ -3,7 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ignore } from "../../base/ignore.ts";
 import { type Logger, SILENT_LOGGER } from "../../base/logger.ts";
-import { whyPlatformIsUnsupported } from "./platform.ts";
 import { type Broker, createBroker } from "../broker.ts";
 import { resolveConfigWithoutFile } from "../config/config.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./embedded-types.ts";
@@ -13,8 +12,6 @@ const OPTION_NAMES: readonly string[] = ["config", "logger"] satisfies (keyof Br
 
 /** Implements the public `createBroker` of src/index.ts. */
 export async function startEmbeddedBroker(options: BrokerOptions): Promise<EmbeddedBroker> {
-  const unsupported = whyPlatformIsUnsupported();
-  if (unsupported !== null) throw new Error(unsupported);
   const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
   if (unknown !== undefined) {
     throw new TypeError(

@@ -1,4 +1,3 @@
-import { whyPlatformIsUnsupported } from "./platform.ts";
 import { allDirectoriesOf } from "../config/directories.ts";
 import { readCommandLine } from "./command-line.ts";
 import { main } from "./main.ts";
@@ -8,11 +7,7 @@ import { main } from "./main.ts";
  * libuv's thread pool, whose size is fixed on first use and must be set from the configuration first.
  */
 export async function run(commandLine: readonly string[]): Promise<void> {
-  const unsupported = whyPlatformIsUnsupported();
-  const command =
-    unsupported === null
-      ? readCommandLine(commandLine)
-      : ({ kind: "exit", code: 1, text: unsupported } as const);
+  const command = readCommandLine(commandLine);
   if (command.kind === "exit") {
     (command.code === 0 ? process.stdout : process.stderr).write(`${command.text}\n`);
     process.exitCode = command.code;

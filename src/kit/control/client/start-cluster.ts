@@ -63,7 +63,7 @@ export interface OwnedCluster extends Pick<SupervisorCalls, "auditAndSave" | "au
 }
 
 /**
- * Throws START_FAILED if no cluster can run on this operating system or runtime.
+ * Throws START_FAILED if Holdfast cannot run on this operating system or runtime. Each function of the API calls it first.
  * @internal
  */
 export function checkPlatform(): void {
@@ -117,6 +117,7 @@ export async function connectCluster(
   url = process.env["HOLDFAST_CONTROL_URL"],
   { token = controlToken() }: ConnectOptions = {},
 ): Promise<Cluster> {
+  checkPlatform();
   if (url === undefined) {
     throw new ClusterError(
       "INVALID_ARGUMENT",

@@ -25,8 +25,6 @@ function supervisorArguments(): string[] {
   return [
     ...QUICK_START_ARGUMENTS,
     "--require",
-    join(root, "bin/check-node.js"),
-    "--require",
     join(root, "bin/compile-cache.js"),
     join(root, "dist/bin/supervisor.js"),
   ];

@@ -2,7 +2,6 @@ import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { checkSchemaFiles } from "../../application/delivery/spec.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import { checkPlatform } from "../../../kit/control/client/start-cluster.ts";
 import type { RunReport } from "../../../audit/report/model/reporter.ts";
 import type { ExplorationDetails } from "../../../audit/report/model/exploration.ts";
 import { emptyReportOf } from "../jobs/empty-report.ts";
@@ -24,7 +23,6 @@ const clock = new SystemClock();
 export async function explore(
   options: ExploreOptions,
 ): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
-  checkPlatform();
   const path = reportDirectoryOf(options);
   return await withReportDirectory(path, async () => {
     const config = await checkedConfigOf(options).catch(async (error: unknown) => {

@@ -12,7 +12,6 @@ import { fedIdsIn } from "../../../audit/checks/evidence/fed-ids.ts";
 import { TIMES } from "../../../audit/checks/common/times.ts";
 import { withoutRisks } from "../../../audit/report/combine.ts";
 import { RunViews } from "../../../audit/checks/trial/views.ts";
-import { checkPlatform } from "../../../kit/control/client/start-cluster.ts";
 import type { DependencyProtocol } from "../../../faults/model/dependency.ts";
 import type { DependencyCallEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";
@@ -101,7 +100,6 @@ export interface Observation extends Activity {
  * output is searched for. Rejects with the reason of the option `signal` if that aborts.
  */
 export async function observe(options: RunOptions): Promise<Observation> {
-  checkPlatform();
   const config = await configOfJob(configOf({ ...options, ...WITHOUT_FAULTS }), 1);
   const isDescribed = config.delivery.sinks.length > 0 || config.delivery.check !== null;
   const views = new RunViews();
