@@ -14,6 +14,8 @@ const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
 const SLOW = "test/unit/**/*.slow.test.ts";
 /** The unit tests that mock a module, need one in its initial state, or measure the process's memory. */
 const ISOLATED = "test/unit/**/*.isolated.test.ts";
+/** Many tests run brokers or the simulator in their own process. See src/base/fast-api-calls.ts. */
+const NO_FAST_API_CALLS = "--no-turbo-fast-api-calls";
 const MINUTE_MS = 60_000;
 /** The number of concurrent tests in a file, each with its own cluster. */
 const CONCURRENT_CLUSTERS = 2;
@@ -32,6 +34,7 @@ function project(
       include: [`test/${folder}/**/*.test.ts`],
       testTimeout: 4 * MINUTE_MS,
       hookTimeout: 15 * MINUTE_MS,
+      execArgv: [NO_FAST_API_CALLS],
       ...options,
     },
   };
@@ -45,7 +48,7 @@ const SHARED_WORKERS = {
   isolate: false,
   setupFiles: ["test/support/shared-worker.ts"],
   // As in the simulator: most objects are short-lived, so a larger young generation saves collections.
-  execArgv: ["--max-semi-space-size=64"],
+  execArgv: [NO_FAST_API_CALLS, "--max-semi-space-size=64"],
 };
 
 /**

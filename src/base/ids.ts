@@ -34,7 +34,7 @@ export function uuidAt(bytes: Buffer, position: number): Uuid {
   const known = recent[index];
   if (known !== undefined && matchesAt(known.bytes, bytes, position)) return known.uuid;
   const own = Buffer.alloc(UUID_BYTES);
-  // With `Buffer.copy` into this small buffer, Node 26 can abort: "Lazy deopt after a fast API call".
+  // `Buffer.copy` can abort a user's process, which may have fast API calls (see fast-api-calls.ts).
   own.set(bytes.subarray(position, position + UUID_BYTES));
   const uuid = uuidFromBytes(own);
   recent[index] = { uuid, bytes: own };

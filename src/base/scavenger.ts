@@ -10,6 +10,7 @@
 // The heap belongs to the process, so this module has one state, and is not a port.
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { disableFastApiCalls } from "./fast-api-calls.ts";
 
 /** The traffic after which the external memory is measured again. */
 const CHECK_INTERVAL_BYTES = 1024 * 1024;
@@ -55,12 +56,13 @@ export class Scavenger {
 let scavenger: Scavenger | null = null;
 
 /**
- * Turns the scavenges on for this process, and makes full collections rarer. Only bin/broker does: an embedded broker
- * leaves its host's V8 alone. Call it late, because after a flag has changed, V8 rejects the precompiled code of Node's
- * own modules.
+ * Turns the scavenges on for this process, and makes full collections rarer and safe. Only bin/broker does: an embedded
+ * broker leaves its host's V8 alone. Call it late, because after a flag has changed, V8 rejects the precompiled code of
+ * Node's own modules.
  */
 export function tuneGarbageCollection(): void {
   setFlagsFromString(HEAP_GROWTH_FLAG);
+  disableFastApiCalls();
   let collect: NodeJS.GCFunction | undefined;
   scavenger = new Scavenger({
     externalBytes: () => getHeapStatistics().external_memory,

@@ -1,6 +1,7 @@
 // The entry point of the simulator's process. `npm run sim` (scripts/sim.mjs) bundles and starts it.
 import { availableParallelism } from "node:os";
 import { must } from "../../src/base/assert.ts";
+import { disableFastApiCalls } from "../../src/base/fast-api-calls.ts";
 import { ClusterError } from "../../src/client/errors.ts";
 import { InlineOffload } from "../../src/server/process/offload.ts";
 import { runNodeSeed } from "./workloads/node/run.ts";
@@ -68,6 +69,7 @@ function invalid(message: string): ClusterError {
   return new ClusterError("INVALID_ARGUMENT", message);
 }
 
+disableFastApiCalls();
 ignoreClosedOutput();
 const [role, ...work] = process.argv.slice(2);
 if (role === WORKER) serve(work);

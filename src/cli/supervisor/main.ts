@@ -2,6 +2,7 @@
 // process that forked it, its owner, and exits when the cluster has closed.
 import { createBirpc } from "birpc";
 import type { BrokerAddress } from "../../timeline/job.ts";
+import { disableFastApiCalls } from "../../base/fast-api-calls.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError, errorBodyOf } from "../../client/errors.ts";
 import type {
@@ -27,6 +28,7 @@ let isExiting = false;
 /** Resolves when all messages so far have been written to the channel. */
 let lastSend: Promise<unknown> = Promise.resolve();
 
+disableFastApiCalls();
 // The owner may close its end of the pipe at any time.
 process.stderr.on("error", ignore);
 for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, () => void exit());

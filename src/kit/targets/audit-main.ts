@@ -6,6 +6,7 @@ import { auditCluster } from "../../audit/report/audit.ts";
 import { withRunWarnings } from "../../audit/report/findings/warnings.ts";
 import { findTrafficTopics } from "../../audit/checks/evidence/traffic-ids.ts";
 import type { AuditRequest, TrafficTopics } from "../../audit/checks/results/types.ts";
+import { disableFastApiCalls } from "../../base/fast-api-calls.ts";
 import type { EvidenceDestination } from "../../timeline/files.ts";
 import type { AuditReport } from "../../audit/report/model/types.ts";
 import type { AuditJob, FindObstacles } from "../../timeline/job.ts";
@@ -42,6 +43,7 @@ const indexes = new Map<string, LedgerIndex>();
 process.on("disconnect", () => process.exit(0));
 // The supervisor ends this process with SIGKILL, so Node would never write the compile cache.
 flushCompileCache();
+disableFastApiCalls();
 for (;;) {
   // The supervisor is our own program, so its message needs no validation. If the audit fails, the
   // rejection ends the process, and the supervisor reports its output.

@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { Duplex } from "node:stream";
 import type { Address } from "../../../base/address.ts";
+import { disableFastApiCalls } from "../../../base/fast-api-calls.ts";
 import { splice, SPLICED_SOCKET, Tunnel } from "../../../kit/wire/tunnel.ts";
 
 /** The run's request with which a channel opens. If the request fails, the channel is reset. */
@@ -23,6 +24,7 @@ export interface Accepted {
   readonly clientHost: string;
 }
 
+disableFastApiCalls();
 const tunnel = new Tunnel<Accepted, ForwarderRequest>({
   input: process.stdin.on("close", () => process.exit()),
   output: process.stdout,
