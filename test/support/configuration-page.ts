@@ -37,7 +37,8 @@ The "Update mode" column says whether a key can be set dynamically: \`cluster-wi
 reported as \`per-broker\`, as in Kafka, but Holdfast rejects a dynamic change of either: edit the file and restart the broker.
 
 Every broker config of Kafka 4.4 is [supported](#broker-configs), [ignored](#kafka-configs-without-effect) or
-[rejected](#unsupported-kafka-configs). An unknown key is logged as a warning, with the closest known key. An invalid
+[rejected](#unsupported-kafka-configs). An unknown key is logged as a warning, with the closest known key. For a key that Kafka
+has removed, such as \`zookeeper.session.timeout.ms\`, the warning says to remove it. An invalid
 value stops the broker with exit code 78, and the error names each line that has one. See also the [differences from Kafka](differences.md).
 
 ## When a dynamic change takes effect

@@ -4,6 +4,7 @@ import { specOf } from "../config/keys.ts";
 import { isDisabled, isReloadable, supportOf } from "../config/key-support.ts";
 import type { LayeredConfig, ConfigLayer } from "../config/layers.ts";
 import { isUnknownKey, nearestKey } from "../config/notices.ts";
+import { isRemovedKey, REMOVED_KEY_ADVICE } from "../config/removed-keys.ts";
 import { ConfigValueError } from "../config/types.ts";
 
 /** Matches a listener-scoped key and captures the name after the prefix. */
@@ -100,6 +101,7 @@ function checkKeysAreSupported(layers: LayeredConfig, next: ConfigLayer): string
     }
     const isStatic = support === "sasl" || (support === "tls" && !isReloadable(key, layers.config));
     if (isStatic && text !== layers.text(key)) return restartRequired(key);
+    if (isRemovedKey(key)) return `${key} ${REMOVED_KEY_ADVICE}`;
     if (isUnknownKey(key, layers.config)) {
       const nearest = nearestKey(key);
       return `Unknown broker config name: ${key}${nearest === null ? "" : `; did you mean ${nearest}?`}`;

@@ -14,6 +14,7 @@ import {
   tlsListenerOf,
 } from "./quorum.ts";
 import { isSensitiveKey, supportOf, withoutListenerPrefix } from "./key-support.ts";
+import { isRemovedKey, REMOVED_KEY_ADVICE } from "./removed-keys.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
 
@@ -69,6 +70,7 @@ export function overriddenConfigNotice(layers: LayeredConfig): string | null {
 
 /** Returns the warning for an unknown key, with a suggestion if it looks like a typo. */
 function unknownKeyMessage({ key, where }: Setting): string {
+  if (isRemovedKey(key)) return `${key} (${where}) ${REMOVED_KEY_ADVICE}`;
   const nearest = nearestKey(key);
   // Without its backslashes, each line of a PEM private key is parsed as the name of a config.
   if (nearest === null && !key.includes(".")) {

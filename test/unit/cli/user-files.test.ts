@@ -53,10 +53,21 @@ test("cluster up names each line that it cannot take, with a remedy in flags", a
     "log.dirs (FILE:6) is set by the cluster. Remove it, and use --data-dir if needed.",
     expect.stringContaining("num.partitions=many (FILE:7): must be an integer"),
     expect.stringContaining("config.providers (FILE:8) is not supported"),
-    expect.stringContaining('Unknown broker config "zookeeper.connect" (FILE:9)'),
+    "zookeeper.connect (FILE:9) no longer exists in Apache Kafka. Remove it.",
     "holdfast.profile (--config) is set by the cluster. Remove it, and use --profile if needed.",
   ]);
   expect(process.exitCode).toBe(78);
+});
+
+test("cluster up says to remove each key that Kafka has removed, and offers no other", async () => {
+  const keys = ["zookeeper.session.timeout.ms", "inter.broker.protocol.version", "port"];
+  expect(await upError(fileOf(...keys.map((key) => `${key}=3`), "num.partition=3"))).toEqual([
+    "error: Invalid broker config:",
+    ...keys.map(
+      (key, at) => `${key} (FILE:${at + 1}) no longer exists in Apache Kafka. Remove it.`,
+    ),
+    expect.stringContaining("Similar configs: "),
+  ]);
 });
 
 test("cluster up leaves unknown keys and values to Apache Kafka", async () => {

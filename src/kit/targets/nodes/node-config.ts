@@ -4,6 +4,7 @@ import { mapAll } from "../../../base/map-all.ts";
 import { checkSettings, resolveConfig, type Setting } from "../../../server/config/config.ts";
 import { ConfigError } from "../../../server/config/error.ts";
 import { allKeys, type BrokerConfig, specOf } from "../../../server/config/keys.ts";
+import { isRemovedKey, REMOVED_KEY_ADVICE } from "../../../server/config/removed-keys.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { ClusterSpec, Config } from "../../control/api/types.ts";
 import { brokerCountOf, defaultConfigOf } from "./default-config.ts";
@@ -178,6 +179,7 @@ function addressesOf(
 }
 
 function unknownKeyError({ key, value, where }: Setting): ConfigError {
+  if (isRemovedKey(key)) return new ConfigError(`${key} (${where}) ${REMOVED_KEY_ADVICE}`);
   // Without its backslashes, each line of a PEM private key is parsed as the name of a config.
   if (!key.includes(".") && /^=*$/.test(value))
     return new ConfigError(`${where} has no value. To continue a line, end it with a backslash.`);

@@ -323,6 +323,9 @@ describe("ConfigAdmin", () => {
       "Unknown broker config name: log.flush.intervall.messages; did you mean " +
         "log.flush.interval.messages?",
     ]);
+    expect(await node.set([4, "1"], { "log.message.timestamp.difference.max.ms": "1" })).toEqual([
+      "log.message.timestamp.difference.max.ms no longer exists in Apache Kafka. Remove it.",
+    ]);
   });
 
   test("validates per-IP overrides when they are set rather than when they are used", async () => {

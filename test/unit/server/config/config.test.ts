@@ -8,6 +8,7 @@ import { configFromEnvironment } from "../../../../src/server/config/environment
 import { ConfigError } from "../../../../src/server/config/error.ts";
 import { KEYS_WITHOUT_EFFECT } from "../../../../src/server/config/kafka-keys.ts";
 import { allKeys, CONFIG_KEYS } from "../../../../src/server/config/keys.ts";
+import { isRemovedKey } from "../../../../src/server/config/removed-keys.ts";
 import { parseProperties, PropertiesError } from "../../../../src/server/config/properties.ts";
 import { UNSUPPORTED_KEYS } from "../../../../src/server/config/unsupported-keys.ts";
 import {
@@ -283,6 +284,18 @@ describe("--help-config", () => {
 });
 
 describe("unknown, ignored and unsupported keys", () => {
+  test("says to remove a key that Kafka has removed, and suggests no other", () => {
+    const message =
+      "zookeeper.session.timeout.ms (test:28) no longer exists in Apache Kafka. Remove it.";
+    expect(noticesOf({ "zookeeper.session.timeout.ms": 18_000 })).toEqual([
+      { level: "warn", message },
+    ]);
+  });
+
+  test("no current key counts as removed", () => {
+    expect(Array.from(allKeys(), ([key]) => key).filter(isRemovedKey)).toEqual([]);
+  });
+
   test("warns about an unknown key and suggests the closest known one", () => {
     expect(noticesOf({ "log.segment.byte": 5, "banana.split": 1 })).toEqual([
       {
