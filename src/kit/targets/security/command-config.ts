@@ -13,14 +13,19 @@ import { loadKeystore, loadTruststore, pemOf } from "../../../server/security/tl
 type Properties = ReadonlyMap<string, string>;
 
 const PROTOCOLS = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+const LOGIN_REMEDY =
+  "Remove it, and put a password or an OAuth client secret into sasl.jaas.config.";
 /** The configs that name Java classes which take part in connecting, and what to use in their place. */
 const PLUGIN_REMEDIES = {
   "config.providers": "Write the values into the file.",
   "security.providers": "Use a PEM or PKCS12 store.",
   "ssl.engine.factory.class": "Use a PEM or PKCS12 store.",
-  "sasl.login.class": "Put the credentials into sasl.jaas.config.",
-  "sasl.client.callback.handler.class": "Put the credentials into sasl.jaas.config.",
-  "sasl.login.callback.handler.class": "Put the credentials into sasl.jaas.config.",
+};
+/** The same for a login. They apply only to a mechanism that is supported. */
+const LOGIN_PLUGIN_REMEDIES = {
+  "sasl.login.class": LOGIN_REMEDY,
+  "sasl.client.callback.handler.class": LOGIN_REMEDY,
+  "sasl.login.callback.handler.class": LOGIN_REMEDY,
 };
 /** librdkafka's security configs, each with the Java configs of which one takes its place. */
 const JAVA_KEYS: readonly (readonly [librdkafka: RegExp, ...java: string[]])[] = [
@@ -41,7 +46,7 @@ export function readCommandConfig(path: string): ConnectionSecurity {
       throw new ConfigError(`security.protocol must be one of ${PROTOCOLS.join(", ")}.`);
     checkFormat(properties, protocol);
     const readers = [
-      () => checkSupported(properties),
+      () => checkPlugins(properties, PLUGIN_REMEDIES),
       () => protocol.endsWith("SSL") && { tls: tlsOf(properties) },
       () => protocol.startsWith("SASL") && { sasl: loginOf(properties) },
     ];
@@ -70,8 +75,8 @@ function checkFormat(properties: Properties, protocol: string): void {
   if (remedies.length > 0) throw new ConfigError([problem, ...remedies].join("\n"));
 }
 
-function checkSupported(properties: Properties): void {
-  mapAll(Object.entries(PLUGIN_REMEDIES), ([key, remedy]) => {
+function checkPlugins(properties: Properties, remedies: Record<string, string>): void {
+  mapAll(Object.entries(remedies), ([key, remedy]) => {
     const value = properties.get(key) ?? "";
     if (value === "" || OAUTH_HANDLER.test(value)) return;
     throw new ConfigError(`${key} is not supported, because Holdfast runs no Java code. ${remedy}`);
@@ -100,13 +105,10 @@ function tlsOf(properties: Properties): NonNullable<ConnectionSecurity["tls"]> {
 }
 
 function loginOf(properties: Properties): SaslLogin {
-  const name = properties.get("sasl.mechanism")?.toLowerCase();
-  const mechanism = SASL_MECHANISMS.find((each) => each === name);
-  if (mechanism === undefined) {
-    throw new ConfigError(
-      `sasl.mechanism must be one of ${SASL_MECHANISMS.join(", ").toUpperCase()}. Kerberos (GSSAPI), the default, is not supported.`,
-    );
-  }
+  const name = properties.get("sasl.mechanism") ?? "GSSAPI";
+  const mechanism = SASL_MECHANISMS.find((each) => each === name.toLowerCase());
+  if (mechanism === undefined) throw mechanismError(name);
+  checkPlugins(properties, LOGIN_PLUGIN_REMEDIES);
   const property = (key: string): string => properties.get(key) ?? missing(key);
   const { options } = parseJaasConfig("sasl.jaas.config", property("sasl.jaas.config"));
   if (options.get("tokenauth") === "true")
@@ -130,6 +132,15 @@ function loginOf(properties: Properties): SaslLogin {
       properties.get("sasl.oauthbearer.client.credentials.client.secret") ?? option("clientSecret"),
     scope: properties.get("sasl.oauthbearer.scope") ?? options.get("scope"),
   };
+}
+
+function mechanismError(name: string): ConfigError {
+  // After a stray backslash, the value includes the next line, which may have a password.
+  const value = /^[\w-]+$/.test(name) ? name : "this value";
+  const subject = name === "GSSAPI" ? "GSSAPI (Kerberos), the default," : value;
+  return new ConfigError(
+    `sasl.mechanism: ${subject} is not supported. Connect to a listener that offers one of ${SASL_MECHANISMS.join(", ").toUpperCase()}.`,
+  );
 }
 
 function missing(what: string): never {

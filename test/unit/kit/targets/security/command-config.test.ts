@@ -39,11 +39,27 @@ test("names all problems of a file in one error", () => {
     "config.providers": "file",
     "sasl.login.class": "com.example.Login",
     "ssl.truststore.location": "missing.p12",
-    "sasl.mechanism": "GSSAPI",
   });
   expect(() => readCommandConfig(path)).toThrow(
-    /config.providers.*\nsasl.login.class.*\n.*missing.p12.*\nsasl.mechanism/,
+    /config.providers.*\n.*missing.p12.*\nsasl.login.class/,
   );
+});
+
+test.for([
+  ["AWS_MSK_IAM", "AWS_MSK_IAM"],
+  ["GSSAPI", "GSSAPI (Kerberos), the default,"],
+  ['PLAINsasl.jaas.config=M required password="hunter22";', "this value"],
+] as const)("names the mechanism %s as the only cause, without a secret", ([name, subject]) => {
+  const path = propertiesFile({
+    "security.protocol": "SASL_SSL",
+    "sasl.mechanism": name,
+    "sasl.jaas.config": "software.amazon.msk.auth.iam.IAMLoginModule required;",
+    "sasl.client.callback.handler.class": "software.amazon.msk.auth.iam.IAMClientCallbackHandler",
+  });
+  const message =
+    `Invalid --command-config: sasl.mechanism: ${subject} is not supported. ` +
+    "Connect to a listener that offers one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER.";
+  expect(() => readCommandConfig(path)).toThrow(expect.objectContaining({ message }));
 });
 
 test.for([
