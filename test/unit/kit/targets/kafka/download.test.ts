@@ -61,6 +61,21 @@ describe("downloadJars", () => {
     expect(await download("http://maven.invalid/maven2")).toBe("classes");
   });
 
+  test.for(["http", "https"])("shows the status with which a proxy rejects %s", async (scheme) => {
+    const { server, url } = await startRepository();
+    server
+      .removeAllListeners("request")
+      .on("request", (_, response) => response.writeHead(407).end());
+    server.on("connect", (_, socket) =>
+      socket.on("error", () => undefined).end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n"),
+    );
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("no_proxy", "")
+      .stubEnv("NO_PROXY", "")
+      .stubEnv(`${scheme}_proxy`, new URL(url).origin);
+    await expect(download(url.replace("http", scheme))).rejects.toThrow(/a\.jar: .*\b407\b/);
+  });
+
   test("leaves the other requests of the process out of the proxy", async () => {
     const proxy = await startRepository();
     const { url, responses } = await startRepository();
