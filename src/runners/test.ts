@@ -54,13 +54,20 @@ const createTest = (): Test =>
     clusterOptions: {},
     cluster: async ({ clusterOptions, signal, task, onTestFinished, onTestFailed }, use) => {
       const cluster = await start({ ...inject("clusterOptions"), ...clusterOptions }, signal);
-      // Vitest tears fixtures down before these hooks, in which the test still needs its cluster. The first of a kind runs last.
+      // Vitest tears a fixture down before the hooks below, or after them if `aroundEach` uses it. The later one closes the cluster.
+      const users = new Set(["hooks", "fixture"]);
+      const release = async (user: string): Promise<void> => {
+        users.delete(user);
+        if (users.size === 0) await cluster.close();
+      };
+      // The first hook of a kind runs last, so the test's own still have the cluster.
       onTestFinished(async () => {
-        if (task.result?.state !== "fail") await cluster.close();
+        if (task.result?.state !== "fail") await release("hooks");
       }, CLOSE_TIMEOUT_MS);
-      onTestFailed(() => closeAfterFailure(cluster, task), CLOSE_TIMEOUT_MS);
+      onTestFailed(() => addState(cluster, task).then(() => release("hooks")), CLOSE_TIMEOUT_MS);
       cluster.onTestFinished = onTestFinished;
       await use(cluster);
+      await release("fixture");
     },
   });
 
@@ -76,9 +83,8 @@ function start(options: ClusterOptions, timeout: AbortSignal): Promise<Cluster> 
   );
 }
 
-/** Adds the cluster's state to the test's error, unless the test is meant to fail, and closes the cluster. */
-async function closeAfterFailure(cluster: Cluster, task: TestContext["task"]): Promise<void> {
+/** Adds the cluster's state to the test's error, unless the test is meant to fail. */
+async function addState(cluster: Cluster, task: TestContext["task"]): Promise<void> {
   const error = task.result?.errors?.at(-1);
   if (error && task.fails !== true) error.message += `\n\n${await describeCluster(cluster)}`;
-  await cluster.close();
 }

@@ -83,7 +83,7 @@ async function runVitest(folder: string, file: string) {
 test("gives each test its own cluster, with the options of its suite, its file and the config", async () => {
   const { stdout, stderr, left } = await runVitest("javascript", "passing");
   expect({ stderr, left }).toEqual({ stderr: "", left: [] });
-  expect(stdout).toMatch(/Tests +5 passed \(5\)/);
+  expect(stdout).toMatch(/Tests +6 passed \(6\)/);
 });
 
 describe("a test that fails", () => {
@@ -109,8 +109,9 @@ describe("a test that fails", () => {
     expect(await readFile(join(folder!, "node-3.log"), "utf8")).toContain("Server started");
   });
 
-  test("still has its cluster in onTestFailed", () => {
+  test("still has its cluster in onTestFailed and in aroundEach", () => {
     expect(result.stdout).toContain("The hook sees 1 fault");
+    expect(result.stdout).toContain("aroundEach sees 1 node");
   });
 
   test("also shows its cluster after a timeout", () => {
