@@ -28,6 +28,11 @@ const testsByFile = new Map<string | undefined, Test>();
 
 const unsupported = whyPlatformIsUnsupported();
 if (unsupported !== null) throw new Error(unsupported);
+if (!("override" in base)) {
+  throw new Error(
+    '"holdfast-kafka/test" needs Vitest 4.1 or later. Upgrade Vitest, or call startCluster() in your tests.',
+  );
+}
 
 expect.extend({ toHaveNoDataLoss });
 export { expect };
