@@ -69,7 +69,7 @@ export function asDirectoryError(directory: string, error: unknown): unknown {
   }
   const remedy =
     lockRemedyOf(error) ??
-    "make it writable for this user, or set log.dirs to a different directory";
+    `${error.code === "EIO" ? "check the disk" : "make it writable for this user"}, or set log.dirs to a different directory`;
   return new DirectoryError(
     "NOT_WRITABLE",
     `log directory ${directory} cannot be used (${error.message}): ${remedy}`,
