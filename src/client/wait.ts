@@ -35,6 +35,8 @@ export interface WaitContext {
   readonly diagnose: () => Promise<readonly string[]>;
   /** Whether an operation is in progress that may unblock a wait. */
   readonly isChanging: () => boolean;
+  /** Whether the caller wants no further attempt. The wait then rejects as if it were Blocked. */
+  readonly hasStoppedWaiting?: (() => boolean) | undefined;
 }
 
 /** The time limit of one operation, which may consist of several waits. */
@@ -58,6 +60,7 @@ export class Deadline {
 
   /** Notes whether the latest attempt was Blocked, and returns whether further attempts are futile. */
   staysBlocked(isBlocked: boolean): boolean {
+    if (this.#context?.hasStoppedWaiting?.() === true) return true;
     const isStuck = isBlocked && this.#context?.isChanging() === false;
     this.#blockedSinceMs = isStuck ? (this.#blockedSinceMs ?? clock.nowMs()) : null;
     return this.#blockedSinceMs !== null && clock.nowMs() - this.#blockedSinceMs >= BLOCKED_MS;

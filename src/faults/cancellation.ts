@@ -20,7 +20,7 @@ const ENDINGS: ReadonlySet<keyof TargetSession> = new Set([
 
 /**
  * Returns a view of a session whose calls reject once `signal` has aborted. So does a call that is in progress then, when
- * it returns, because the step would take the early end of a wait for a result.
+ * it settles, because the step would take the early end of a wait for a result.
  */
 export function abortable(
   session: TargetSession & { readonly hasBegun: boolean },
@@ -36,9 +36,8 @@ export function abortable(
       if (ENDINGS.has(name)) return session[name].bind(session);
       return async (...args: unknown[]): Promise<unknown> => {
         check();
-        const result: unknown = await Reflect.apply(session[name], session, args);
-        check();
-        return result;
+        const result: unknown = Reflect.apply(session[name], session, args);
+        return Promise.resolve(result).finally(check);
       };
     },
   });

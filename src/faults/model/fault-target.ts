@@ -204,7 +204,10 @@ export interface Target {
    * faults, because they may reveal a loss even if the application has exited.
    */
   cancel(): Promise<void>;
-  /** Like `cancel`, but no further fault follows: the sessions' calls reject (see `isCancellation`). */
+  /**
+   * Like `cancel`, but no further fault follows: the sessions' calls reject (see `isCancellation`). Their `close` leaves
+   * the user's own faults in force, and needs no healthy cluster.
+   */
   abort(): Promise<void>;
   /** Like `TargetSession.expireClients`, for a process that has exited by itself. It waits for no session. */
   expireClients(expiry: ClientExpiry): Promise<readonly string[]>;

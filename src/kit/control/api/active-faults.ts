@@ -17,6 +17,7 @@ export interface StateFault {
 export type StartedScenario = InputOf<"scenario"> & {
   /** Until it has ended, a sentence for each of its faults so far. */
   readonly faults: readonly string[];
+  isCancelled?: true;
   result?: OutputOf<"scenario">;
   error?: string;
 };

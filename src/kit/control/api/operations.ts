@@ -386,7 +386,7 @@ const TABLE = {
   cancelScenarios: {
     group: "Scenarios",
     kind: "mutation",
-    summary: "Stop all scenarios before their next fault, and restore the cluster",
+    summary: "Stop all scenarios before their next fault, and take back their faults",
     input: nothing,
     output: nothing,
   },

@@ -506,7 +506,10 @@ export class Cluster {
     return await playScenario(this.#connection, name, checked(options), watches);
   }
 
-  /** Ends all scenarios before their next fault, and resolves when the one in progress has restored the cluster. */
+  /**
+   * Ends all scenarios before their next fault, and takes back their faults. Your own faults stay in force. Unless one
+   * of those is on a node, a disk or the network, it then waits until the cluster is healthy.
+   */
   async cancelScenarios(): Promise<void> {
     await this.#connection.call("cancelScenarios", {});
   }

@@ -97,6 +97,10 @@ export interface BrokerProgram {
 export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProcess> {
   readonly id: number;
   readonly log: NodeLog;
+  /** Whether the user, and not a scenario, has last paused or ended a process of the node. */
+  isHaltedByUser = false;
+  /** The injected disk fault that has last hit the node's latest process. */
+  diskHit: { readonly faultId: number; readonly isOfUser: boolean } | null = null;
   protected readonly cluster: ClusterLayout;
   protected readonly listeners: NodeListeners;
   protected layout: NodeLayout;
@@ -165,6 +169,11 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
     if (this.process === null) return must(this.exitState, "a node without a process has exited");
     if (this.process.isPaused) return "paused";
     return this.process.isListening ? "running" : "starting";
+  }
+
+  /** For a node that is down or paused, whether a fault of the user's has caused that. */
+  get isDownByUser(): boolean {
+    return this.state === "crashed" ? this.diskHit?.isOfUser === true : this.isHaltedByUser;
   }
 
   get info(): NodeInfo {
@@ -314,6 +323,7 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
     this.process = process;
     this.exitState = null;
     this.#lastLine = null;
+    this.diskHit = null;
     void process.exited.then((code) => {
       this.process = null;
       const stateOfCode = this.#program.isCleanExit(code) ? "stopped" : "crashed";
@@ -343,6 +353,8 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   #crashReason(): string {
     const { code, reason } = must(this.#lastExit, "a crashed node has exited");
     const status = typeof code === "number" ? `exit code ${code}` : code;
-    return `${reason.replace(/\.$/, "")} (${status}).`;
+    const exit = `${reason.replace(/\.$/, "")} (${status}).`;
+    if (this.diskHit === null) return exit;
+    return `${exit} The injected disk fault ${this.diskHit.faultId} had hit it. Start the node without that fault.`;
   }
 }

@@ -14,6 +14,7 @@ import type {
 import { Admin } from "./admin/admin.ts";
 import { Auditor } from "./evidence/audit-process.ts";
 import type { Backend } from "../nodes/backend.ts";
+import { CALLER, type Caller, isUserCall } from "./state/caller.ts";
 import { Capabilities } from "./faults/capabilities.ts";
 import { FaultHistory } from "./faults/fault-history.ts";
 import { FaultRegistry } from "./faults/fault-registry.ts";
@@ -73,12 +74,9 @@ export class Supervisor {
   readonly history = new FaultHistory({
     append: (fact) => this.timeline.writer.append(fact),
     nowMs: () => this.timeline.nowMs(),
-    scenario: () => this.target.scenario,
+    scenario: () => (isUserCall() ? null : this.target.scenario),
   });
-  readonly faults = new FaultRegistry(this.history, {
-    nowMs: () => this.timeline.nowMs(),
-    isInScenario: () => this.target.isInUse,
-  });
+  readonly faults = new FaultRegistry(this.history, () => this.timeline.nowMs());
   readonly requestFaults: RequestInterception;
   readonly securityOperations: SecurityOperations;
   readonly #gate = new RequestGate(this.#nodes);
@@ -89,12 +87,15 @@ export class Supervisor {
   #mutationCount = 0;
 
   constructor(host: SupervisorHost, backend: Backend, spec: ClusterSpec, handlers: Handlers) {
-    const bound = Object.entries(handlers).map(([name, handler]) => [
-      name,
-      (input: never) => handler(this, input),
-    ]);
-    // `Handlers` has the same keys, inputs and outputs.
-    this.operations = Object.fromEntries(bound) as Operations;
+    const operationsOf = (caller: Caller): Operations => {
+      const bound = Object.entries(handlers).map(([name, handler]) => [
+        name,
+        (input: never) => CALLER.run(caller, () => handler(this, input)),
+      ]);
+      // `Handlers` has the same keys, inputs and outputs.
+      return Object.fromEntries(bound) as Operations;
+    };
+    this.operations = operationsOf({ isUser: true });
     this.host = host;
     this.backend = backend;
     this.capabilities = new Capabilities(backend.info, this.#nodes);
@@ -108,7 +109,8 @@ export class Supervisor {
     this.requestFaults = new RequestInterception({ registry: this.faults, dataDir: host.dataDir });
     this.target = new ClusterTarget(
       {
-        cluster: this.operations,
+        operationsOf,
+        state: this,
         capabilities: () => this.capabilities.all,
         gate: this.#gate,
         history: this.history,
@@ -178,10 +180,15 @@ export class Supervisor {
       onChange: (node) => {
         this.wipes.onChange();
         this.timeline.onChange(node);
-        this.history.onNodeState(node.id, node.state);
+        const caller = CALLER.getStore() ?? { isUser: node.isDownByUser };
+        if (node.state === "paused") node.isHaltedByUser = caller.isUser;
+        CALLER.run(caller, () => this.history.onNodeState(node.id, node.state));
         this.host.onChange();
       },
-      onEnding: (node) => this.history.onNodeEnding(node.id),
+      onEnding: (node) => {
+        node.isHaltedByUser = CALLER.getStore()?.isUser ?? node.isHaltedByUser;
+        this.history.onNodeEnding(node.id);
+      },
       newLedger: (node) => this.timeline.add(node),
       onLine: this.host.onLine,
       onSpawn: (node) => {

@@ -6,6 +6,7 @@ import { APIS } from "../../../../protocol/apis.ts";
 import { errorName } from "../../../../protocol/errors/kafka-error.ts";
 import { newPartitionCount } from "../../../control/api/schemas.ts";
 import type { Injected } from "../../../../faults/table.ts";
+import { unlessCancelled } from "../state/caller.ts";
 import { type Admin, pendingIfFailed } from "./admin.ts";
 import type { PartitionId, SupervisedNode } from "../../nodes/node.ts";
 import { nameOf } from "../../../../client/topic-problems.ts";
@@ -61,7 +62,7 @@ export async function reassign(
     (response) => [response, ...response.responses.flatMap(({ partitions }) => partitions)],
   );
   admin.onAccepted();
-  await admin.until(goal, (snapshot) => {
+  const completion = admin.until(goal, (snapshot) => {
     const now = snapshot.findPartition(id);
     if (now instanceof Pending) return now;
     const isComplete =
@@ -72,6 +73,8 @@ export async function reassign(
       `Its replicas are ${now.replicas.join()}, and its ISR is ${now.isr.join()}.`,
     );
   });
+  // A cancelled scenario needs the result, to take its change back.
+  await completion.catch(unlessCancelled);
   return previous.replicas;
 }
 
@@ -106,7 +109,7 @@ export async function configureTopic(
     ({ responses }) => responses,
   );
   admin.onAccepted();
-  await admin.waitForMetadata();
+  await admin.waitForMetadata().catch(unlessCancelled);
   return Object.fromEntries(
     configs.map(({ name }) => [name, own.find((each) => each.name === name)?.value ?? null]),
   );

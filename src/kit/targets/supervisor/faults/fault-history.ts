@@ -4,6 +4,7 @@ import { ACTIONS } from "../../../../intercept/faults/actions.ts";
 import type { FaultKind } from "../../../../faults/model/faults.ts";
 import { sentenceOf } from "../../../../faults/table.ts";
 import type { FaultInfo, NodeState } from "../../../control/api/types.ts";
+import { isUserCall } from "../state/caller.ts";
 
 type Nodes = readonly { readonly id: number }[];
 type FaultSummary = Pick<RecordedFault, "description" | "nodeIds"> & { readonly kind: FaultKind };
@@ -66,11 +67,13 @@ export class FaultHistory {
 
   /** Records a network fault, which lasts until `onHeal`. */
   onLinkFault(kind: FaultKind, description: string, nodes: Nodes): void {
-    this.#begin("network", { kind, description, nodeIds: nodes.map(({ id }) => id) });
+    const key = isUserCall() ? "user's network" : "network";
+    this.#begin(key, { kind, description, nodeIds: nodes.map(({ id }) => id) });
   }
 
-  onHeal(): void {
+  onHeal({ keepsUserFaults = false } = {}): void {
     this.#end("network");
+    if (!keepsUserFaults) this.#end("user's network");
   }
 
   /** Records a fault on the application, which lasts until `onApplicationRunning`. */

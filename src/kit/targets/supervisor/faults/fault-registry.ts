@@ -1,6 +1,8 @@
 import type { TestFault } from "../../../../audit/checks/results/risk.ts";
 import { ClusterError } from "../../../../client/errors.ts";
 import type { FaultInfo } from "../../../control/api/types.ts";
+import { CLUSTER_FAULTS } from "../../../../faults/table.ts";
+import { CALLER, isUserCall } from "../state/caller.ts";
 import { type FaultHistory, isSpent } from "./fault-history.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
 import { type Deadline, Pending } from "../../../../client/wait.ts";
@@ -21,27 +23,22 @@ export interface InjectedFault {
 
 interface Entry {
   readonly fault: InjectedFault;
-  readonly isOfScenario: boolean;
+  readonly isOfUser: boolean;
   /** When it was removed or spent, on the clock of the timeline. */
   endMs?: number;
   hits: number;
   isRemoved: boolean;
 }
 
-interface RegistryCluster {
-  readonly nowMs: () => number;
-  readonly isInScenario: () => boolean;
-}
-
 /** The request faults and disk faults of a cluster, by id. A removed fault keeps its hit count. */
 export class FaultRegistry {
   readonly #entries = new Map<number, Entry>();
   readonly #history: Pick<FaultHistory, "onHit" | "onRemoved">;
-  readonly #cluster: RegistryCluster;
+  readonly #nowMs: () => number;
 
-  constructor(history: Pick<FaultHistory, "onHit" | "onRemoved">, cluster: RegistryCluster) {
+  constructor(history: Pick<FaultHistory, "onHit" | "onRemoved">, nowMs: () => number) {
     this.#history = history;
-    this.#cluster = cluster;
+    this.#nowMs = nowMs;
   }
 
   /** The faults that have not been removed, and can still hit. */
@@ -54,9 +51,7 @@ export class FaultRegistry {
 
   /** Resolves with these faults, by default all that no scenario has injected, also the removed ones. */
   ofTest(
-    ids: readonly number[] = [...this.#entries.keys()].filter(
-      (id) => !this.#entry(id).isOfScenario,
-    ),
+    ids: readonly number[] = [...this.#entries.keys()].filter((id) => this.#entry(id).isOfUser),
   ): Promise<TestFault[]> {
     return Promise.all(
       ids.map(async (id) => ({ ...(await this.get(id)), endMs: this.#entry(id).endMs })),
@@ -67,12 +62,7 @@ export class FaultRegistry {
   async add(create: (id: number) => InjectedFault): Promise<FaultInfo> {
     const id = this.#entries.size + 1;
     const fault = create(id);
-    this.#entries.set(id, {
-      fault,
-      isOfScenario: this.#cluster.isInScenario(),
-      hits: 0,
-      isRemoved: false,
-    });
+    this.#entries.set(id, { fault, isOfUser: isUserCall(), hits: 0, isRemoved: false });
     for (const node of fault.nodes) fault.install(node, 0);
     return this.get(id);
   }
@@ -82,7 +72,7 @@ export class FaultRegistry {
     const entry = this.#entry(id);
     if (!entry.isRemoved) for (const node of entry.fault.nodes) entry.fault.uninstall(node);
     entry.isRemoved = true;
-    entry.endMs ??= this.#cluster.nowMs();
+    entry.endMs ??= this.#nowMs();
     this.#history.onRemoved(id);
     return this.get(id);
   }
@@ -115,8 +105,11 @@ export class FaultRegistry {
   recordHit(id: number, node: SupervisedNode): void {
     const entry = this.#entry(id);
     entry.hits += 1;
-    if (isSpent(infoOf(entry))) entry.endMs ??= this.#cluster.nowMs();
-    this.#history.onHit(infoOf(entry), node.id);
+    const [info, { isOfUser }] = [infoOf(entry), entry];
+    if (isSpent(info)) entry.endMs ??= this.#nowMs();
+    if (info.kind === "disk") node.diskHit = { faultId: id, isOfUser };
+    else if (info.rule.action in CLUSTER_FAULTS) node.isHaltedByUser = isOfUser;
+    CALLER.run({ isUser: isOfUser }, () => this.#history.onHit(info, node.id));
   }
 
   /** Sends a node's faults to its new process. */

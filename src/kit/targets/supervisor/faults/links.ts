@@ -1,13 +1,16 @@
 import { ClusterError } from "../../../../client/errors.ts";
 import type { LinkFault } from "../../../control/api/types.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
+import { isUserCall } from "../state/caller.ts";
 import { idsOf } from "../state/selectors.ts";
 
 /** The faults on the traffic between nodes. They outlast restarts, as the state of a network would. */
 export class Links {
   readonly #nodes: readonly SupervisedNode[];
   /** The faults by "from to". Invariant: each is blocked or has a latency. */
-  readonly #faults = new Map<string, LinkFault>();
+  #faults = new Map<string, LinkFault>();
+  /** The faults as they would be without those of scenarios. */
+  readonly #userFaults = new Map<string, LinkFault>();
 
   constructor(nodes: readonly SupervisedNode[]) {
     this.#nodes = nodes;
@@ -27,9 +30,11 @@ export class Links {
       for (const { id: to } of receivers.filter(({ id }) => id !== from)) {
         const key = `${from} ${to}`;
         const intact = { from, to, isBlocked: false, latencyMs: 0 };
-        const fault = { ...intact, ...this.#faults.get(key), ...change };
-        if (fault.isBlocked || fault.latencyMs > 0) this.#faults.set(key, fault);
-        else this.#faults.delete(key);
+        for (const faults of isUserCall() ? [this.#faults, this.#userFaults] : [this.#faults]) {
+          const fault = { ...intact, ...faults.get(key), ...change };
+          if (fault.isBlocked || fault.latencyMs > 0) faults.set(key, fault);
+          else faults.delete(key);
+        }
       }
     }
   }
@@ -68,9 +73,10 @@ export class Links {
     this.update(senders, receivers, { latencyMs });
   }
 
-  /** Removes all faults. Call `publish` next. */
-  clear(): void {
-    this.#faults.clear();
+  /** Removes all faults, or only those of scenarios. Call `publish` next. */
+  clear({ keepsUserFaults = false } = {}): void {
+    if (!keepsUserFaults) this.#userFaults.clear();
+    this.#faults = new Map(this.#userFaults);
   }
 
   /** Sends the faults to all nodes, and resolves when they are in force. */

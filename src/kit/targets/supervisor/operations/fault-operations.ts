@@ -106,6 +106,7 @@ export const FAULT_OPERATIONS = {
   },
 
   async cancelScenarios(supervisor) {
+    supervisor.scenarios.onCancel();
     await supervisor.target.abort();
     return {};
   },

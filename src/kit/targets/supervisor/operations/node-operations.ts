@@ -3,6 +3,7 @@ import type { ClusterFaultKind } from "../../../../faults/table.ts";
 import type { AffectedNodes } from "../../../control/api/operations.ts";
 import type { ClusterSpec, StartOptions } from "../../../control/api/types.ts";
 import { Admin } from "../admin/admin.ts";
+import { CALLER } from "../state/caller.ts";
 import { asHoldfastNode } from "../../holdfast/node.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
 import { isLive } from "../state/quorum.ts";
@@ -209,7 +210,8 @@ async function respawn(supervisor: Supervisor, nodes: readonly SupervisedNode[])
   await Promise.all(nodes.map((node) => node.stop()));
   await Promise.all(nodes.map((node) => node.killFrozenProcess()));
   supervisor.host.signal.throwIfAborted();
-  for (const node of nodes) node.spawn();
+  // The events of a process would inherit the caller of its spawn.
+  for (const node of nodes) CALLER.exit(() => node.spawn());
 }
 
 async function waitUntilServing(

@@ -7,8 +7,9 @@ import { playScenario } from "../../../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../faults/scenarios/built-in.ts";
 import type { AnyScenario } from "../../../../faults/selection.ts";
 import type { StepContext } from "../../../../faults/step-context.ts";
+import { CALLER } from "../state/caller.ts";
 import { Outage } from "./outage.ts";
-import type { Target } from "../../../../faults/model/fault-target.ts";
+import type { Target, TargetSession } from "../../../../faults/model/fault-target.ts";
 import type { ScenarioAim } from "../../../../faults/model/types.ts";
 import type { StartedScenario } from "../../../control/api/active-faults.ts";
 import type { InputOf, OutputOf } from "../../../control/api/operations.ts";
@@ -19,14 +20,13 @@ type ScenarioResult = OutputOf<"scenario">;
 
 /** The scenarios that were started through the control API, with their results. Ids count from 1. */
 export class StartedScenarios {
-  readonly #started: StartedScenario[] = [];
+  /** The last scenario, and those that had not ended when it was started. */
+  listed: readonly StartedScenario[] = [];
   readonly #outages: Outage[] = [];
   readonly #results: Promise<ScenarioResult>[] = [];
 
-  /** The scenarios that have not ended, after the last one that has. They end in the order of their start. */
-  get listed(): readonly StartedScenario[] {
-    const index = this.#started.findLastIndex(({ result, error }) => result ?? error);
-    return this.#started.slice(Math.max(index, 0));
+  onCancel(): void {
+    for (const started of this.listed) started.isCancelled = true;
   }
 
   /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
@@ -47,7 +47,7 @@ export class StartedScenarios {
         return own.map(({ description }) => `${description}.`);
       },
     };
-    const playing = opening.then(async (session) => {
+    const playIn = async (session: TargetSession): Promise<ScenarioResult> => {
       firstFault = cluster.faultHistory.length;
       const killed: Pick<ScenarioResult, "victim"> = {};
       const caller: StepContext["caller"] = {
@@ -55,16 +55,25 @@ export class StartedScenarios {
           Object.assign(killed, { victim: { node, clientPort, partitions } }),
         whileDown: waitsForCaller === true ? (...args) => outage.hold(session, ...args) : undefined,
       };
-      const steps = await play({ session, caller }, scenario, input).finally(() => session.close());
-      if (steps !== null) return { name, metTraffic: true, steps, ...killed };
+      const ending = [CANCELLED];
+      const close = () =>
+        session.close().catch((error: unknown) => {
+          if (started.isCancelled !== true) throw error;
+          ending.push(messageOf(error));
+        });
+      const steps = await play({ session, caller }, scenario, input).finally(close);
+      if (steps !== null && ending.length === 1)
+        return { name, metTraffic: true, steps, ...killed };
       const { faults } = started;
-      return { name, metTraffic: false, steps: faults.length === 0 ? [] : [...faults, CANCELLED] };
-    });
+      return { name, metTraffic: false, steps: faults.length === 0 ? [] : [...faults, ...ending] };
+    };
+    // The user starts a scenario, but its faults are not the user's.
+    const playing = CALLER.exit(() => opening.then(playIn));
     playing.then(
       (result) => (started.result = result),
       (error: unknown) => (started.error = messageOf(error)),
     );
-    this.#started.push(started);
+    this.listed = [...this.listed.filter(({ result, error }) => !(result ?? error)), started];
     this.#outages.push(outage);
     const id = this.#results.push(playing);
     await opening;

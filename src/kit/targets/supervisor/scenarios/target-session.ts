@@ -45,12 +45,14 @@ import {
   removeMembers,
   timeOutTransaction,
 } from "../admin/expiry.ts";
+import type { Caller } from "../state/caller.ts";
 import type { FaultHistory } from "../faults/fault-history.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
 import { overviewOf } from "../admin/overview.ts";
 import { borrowPartitions, rebalanceGroup, waitUntilStable } from "../admin/rebalance.ts";
 import type { ReservedFault } from "../faults/request-interception.ts";
 import { SessionRequests, type SessionRequestsDependencies } from "./session-requests.ts";
+import { type FaultState, isImpaired, takeBackFaults } from "./take-back.ts";
 import { unlessAborted, unlessTimeout } from "../state/optional-waits.ts";
 import { clusterDeadline, type Snapshot } from "../state/snapshot.ts";
 import { nameOf } from "../../../../client/topic-problems.ts";
@@ -69,13 +71,18 @@ const REQUEST_LOG_POLL_MS = 250;
 
 const clock = new SystemClock();
 
-export interface SessionDependencies extends SessionRequestsDependencies {
+export interface SessionDependencies extends Omit<SessionRequestsDependencies, "cluster"> {
+  readonly operationsOf: (caller: Caller) => Operations;
+  readonly state: FaultState;
   readonly history: FaultHistory;
   readonly capabilities: () => readonly Capability[];
   /** Returns the requests that the nodes have logged, oldest first. */
   readonly readRequestLog: () => Promise<readonly RequestLogEntry[]>;
   readonly takeSnapshot: () => Promise<Snapshot>;
 }
+
+/** The signals of `Target.cancel` and `Target.abort`. */
+export type SessionSignals = Readonly<Record<"cancelled" | "aborted", AbortSignal>>;
 
 /** A scenario's use of a supervised cluster, and the cleanup after it. `TargetSession` documents the methods. */
 export class ClusterSession implements TargetSession {
@@ -84,6 +91,7 @@ export class ClusterSession implements TargetSession {
   readonly #dependencies: SessionDependencies;
   readonly #cluster: Operations;
   readonly #cancelled: AbortSignal;
+  readonly #aborted: AbortSignal;
   readonly #onClosed: () => void;
   readonly #requests: SessionRequests;
   /** The request faults and disk faults that may still be in force, oldest first. */
@@ -94,18 +102,29 @@ export class ClusterSession implements TargetSession {
   readonly #lagging = new Set<SupervisedNode>();
   #diskFaultId: number | null = null;
   #needsRecovery = false;
+  #isClosing = false;
 
-  constructor(dependencies: SessionDependencies, cancelled: AbortSignal, onClosed: () => void) {
+  constructor(dependencies: SessionDependencies, signals: SessionSignals, onClosed: () => void) {
     this.#dependencies = dependencies;
-    this.#cluster = dependencies.cluster;
-    this.#cancelled = cancelled;
+    // After an abort, no step waits, and the cleanup waits only while no fault of the user's is in its way.
+    const hasStoppedWaiting = (): boolean =>
+      signals.aborted.aborted && (!this.#isClosing || isImpaired(dependencies.state));
+    const cluster = (this.#cluster = dependencies.operationsOf({
+      isUser: false,
+      hasStoppedWaiting,
+    }));
+    this.#cancelled = signals.cancelled;
+    this.#aborted = signals.aborted;
     this.#onClosed = onClosed;
     const reserveFault = async (rule: RequestFaultRule): Promise<ReservedFault> => {
       const fault = await dependencies.reserveFault(rule);
       this.#faultIds.push(fault.id);
       return fault;
     };
-    this.#requests = new SessionRequests({ ...dependencies, reserveFault }, cancelled);
+    this.#requests = new SessionRequests(
+      { ...dependencies, cluster, reserveFault },
+      this.#cancelled,
+    );
   }
 
   async next(query: RequestQuery): Promise<HeldRequest | null> {
@@ -164,9 +183,10 @@ export class ClusterSession implements TargetSession {
   }
 
   async #undo(isDue: (undo: ClusterFault) => boolean): Promise<void> {
-    const due = this.#undos.filter(isDue);
-    this.#undos = this.#undos.filter((undo) => !isDue(undo));
-    for (const undo of due) await this.#apply(undo);
+    for (const undo of this.#undos.filter(isDue)) {
+      await this.#apply(undo);
+      this.#undos = this.#undos.filter((each) => each !== undo);
+    }
   }
 
   #apply({ kind, ...input }: ClusterFault): Promise<object> {
@@ -203,14 +223,11 @@ export class ClusterSession implements TargetSession {
   }
 
   async moveLeaders(leaders: readonly PartitionLeader[]): Promise<void> {
-    const { history, takeSnapshot, signal } = this.#dependencies;
-    const record = history.prepare(
+    const record = this.#dependencies.history.prepare(
       "move-leader",
       `The leaders of ${leaders.length} partitions were moved at once`,
     );
-    await new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal), record).moveLeaders(
-      leaders,
-    );
+    await this.#abortableAdmin(record).moveLeaders(leaders);
   }
 
   async borrowPartitions(group: string): Promise<readonly string[]> {
@@ -301,9 +318,8 @@ export class ClusterSession implements TargetSession {
   }
 
   async overview(): Promise<ClusterOverview> {
-    const { takeSnapshot, readRequestLog, signal } = this.#dependencies;
-    const admin = new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal));
-    return overviewOf(admin, (await this.#cluster.info({})).nodes, await readRequestLog());
+    const { nodes } = await this.#cluster.info({});
+    return overviewOf(this.#abortableAdmin(), nodes, await this.#dependencies.readRequestLog());
   }
 
   isCancelled(): Promise<boolean> {
@@ -389,24 +405,36 @@ export class ClusterSession implements TargetSession {
 
   async close(): Promise<void> {
     this.hasBegun = false;
+    this.#isClosing = true;
     this.#requests.endHolds();
     this.#dependencies.history.onApplicationRunning();
     try {
       for (const id of this.#faultIds.splice(0)) await this.#cluster.removeFault({ id });
       await this.lagMetadata([]);
       await this.#undo(disturbsNodes);
-      if (this.#needsRecovery) await this.#restoreCluster();
-      // The others are Kafka requests, which need a healthy cluster.
+      if (this.#needsRecovery) await this.#recover();
+      // The others are Kafka requests, which need an active controller.
       await this.revertConfigs();
     } finally {
       this.#onClosed();
     }
   }
 
+  /** Restores the cluster or, after an abort, takes back the session's own faults. An abort may come during the former. */
+  async #recover(): Promise<void> {
+    const { gate, state } = this.#dependencies;
+    gate.open();
+    if (!this.#aborted.aborted)
+      await this.#restoreCluster().catch((error: unknown) => {
+        if (!this.#aborted.aborted) throw error;
+      });
+    if (this.#aborted.aborted)
+      await takeBackFaults(state, this.#cluster).finally(() => this.revertConfigs());
+  }
+
   /** Undoes all faults on nodes, disks and the network, and waits until the cluster is healthy. */
   async #restoreCluster(): Promise<void> {
     const all = { nodes: ["all"] } as const;
-    this.#dependencies.gate.open();
     await this.#cluster.heal({});
     await this.#cluster.resume(all);
     if (this.#diskFaultId !== null) {
@@ -415,6 +443,12 @@ export class ClusterSession implements TargetSession {
     }
     await this.#cluster.start({ ...all, ...RECOVERY });
     await this.waitUntilHealthy();
+  }
+
+  #abortableAdmin(onAccepted?: () => void): Admin {
+    const { takeSnapshot, signal } = this.#dependencies;
+    const ended = AbortSignal.any([signal, this.#aborted]);
+    return new Admin(takeSnapshot, clusterDeadline(takeSnapshot, ended), onAccepted);
   }
 
   /** Resolves with undefined after the timeout, or as soon as the session is cancelled. */

@@ -11,7 +11,7 @@ import type {
 } from "../../../../faults/model/fault-target.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
 import type { RequestGate } from "../../../wire/request-gate.ts";
-import { ClusterSession, type SessionDependencies } from "./target-session.ts";
+import { ClusterSession, type SessionDependencies, type SessionSignals } from "./target-session.ts";
 
 type TargetDependencies = Omit<SessionDependencies, "gate"> & {
   readonly gate: RequestGate<SupervisedNode>;
@@ -21,8 +21,7 @@ type TargetDependencies = Omit<SessionDependencies, "gate"> & {
 interface OpenSessions {
   readonly scenario: string | null;
   readonly session: ClusterSession;
-  readonly cancelled: AbortSignal;
-  readonly aborted: AbortSignal;
+  readonly signals: SessionSignals;
   /** Resolves when the overlapping session has closed. Null if there has been none. */
   overlap: Promise<void> | null;
 }
@@ -66,7 +65,7 @@ export class ClusterTarget implements Target {
 
   expireClients(expiry: ClientExpiry): Promise<readonly string[]> {
     // This session holds no request and injects no fault, so it needs neither the lock nor closing.
-    const session = this.#newSession("main", this.#cancellation.signal, ignore);
+    const session = this.#newSession("main", this.#signals, ignore);
     return session.expireClients(expiry);
   }
 
@@ -82,18 +81,21 @@ export class ClusterTarget implements Target {
     return this.cancel();
   }
 
+  get #signals(): SessionSignals {
+    return { cancelled: this.#cancellation.signal, aborted: this.#abortion.signal };
+  }
+
   #openNext(scenario: string | null, apis: readonly string[]): Promise<TargetSession> {
     const { main } = this.#dependencies.gate;
-    const cancelled = this.#cancellation.signal;
-    const aborted = this.#abortion.signal;
+    const signals = this.#signals;
     this.#unclosedCount += 1;
     return new Promise((onOpen) => {
       void this.#mutex.run("session", async () => {
         await new Promise<void>((onClosed) => {
-          const session = this.#newSession("main", cancelled, onClosed);
-          this.#current = { scenario, session, cancelled, aborted, overlap: null };
+          const session = this.#newSession("main", signals, onClosed);
+          this.#current = { scenario, session, signals, overlap: null };
           main.hold(apis);
-          onOpen(abortable(session, aborted));
+          onOpen(abortable(session, signals.aborted));
         });
         const overlap = this.#current?.overlap ?? null;
         if (overlap !== null) {
@@ -114,19 +116,19 @@ export class ClusterTarget implements Target {
     let onClosed: () => void = ignore;
     current.overlap = new Promise((resolve) => (onClosed = resolve));
     overlapping.hold(apis);
-    const session = this.#newSession("overlapping", current.cancelled, () => {
+    const session = this.#newSession("overlapping", current.signals, () => {
       overlapping.open();
       onClosed();
     });
-    return abortable(session, current.aborted);
+    return abortable(session, current.signals.aborted);
   }
 
   #newSession(
     queue: "main" | "overlapping",
-    cancelled: AbortSignal,
+    signals: SessionSignals,
     onClosed: () => void,
   ): ClusterSession {
     const gate = this.#dependencies.gate[queue];
-    return new ClusterSession({ ...this.#dependencies, gate }, cancelled, onClosed);
+    return new ClusterSession({ ...this.#dependencies, gate }, signals, onClosed);
   }
 }

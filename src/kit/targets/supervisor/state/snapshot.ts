@@ -12,6 +12,7 @@ import {
 import type { CoordinatorKey, LinkFault } from "../../../control/api/types.ts";
 import type { PartitionId, SupervisedNode } from "../../nodes/node.ts";
 import { Blocked, Deadline, Pending } from "../../../../client/wait.ts";
+import { CALLER } from "./caller.ts";
 import {
   describeBlockedLinks,
   electableAmong,
@@ -278,6 +279,14 @@ export class Snapshot {
     return this.#disagreement(({ brokers }) => brokers.find(({ id }) => id === node.id));
   }
 
+  /** Returns why a starting node cannot finish its start until the test acts, or null if it can. */
+  explainBlockedStart({ id }: SupervisedNode): string | null {
+    if (this.#electable().some((each) => !isBlockedBetween(this.#links, id, each.id))) return null;
+    const problem = `Node ${id} cannot finish its start, because it reaches no controller quorum.`;
+    const down = statesOfDown(this.#voters().filter((voter) => !isLive(voter)));
+    return [problem, ...down, ...describeBlockedLinks(this.#links)].join(" ");
+  }
+
   /** Returns null if the cluster is healthy. It cannot be while any broker is stranded, even one that is down. */
   checkHealthy(): Pending | null {
     const problems = this.problems();
@@ -424,7 +433,7 @@ export class Snapshot {
 
 /**
  * Returns the deadline of an operation on a cluster. If a wait fails without a quorum, its error says so.
- * A Blocked wait ends early, unless the cluster `isChanging`.
+ * A Blocked wait ends early, unless the cluster `isChanging`. So does any wait of a cancelled scenario.
  */
 export function clusterDeadline(
   takeSnapshot: () => Promise<Snapshot>,
@@ -433,7 +442,8 @@ export function clusterDeadline(
   isChanging = (): boolean => true,
 ): Deadline {
   const diagnose = async () => (await takeSnapshot()).quorumProblems();
-  return new Deadline(signal, timeoutMs, { diagnose, isChanging });
+  const hasStoppedWaiting = CALLER.getStore()?.hasStoppedWaiting;
+  return new Deadline(signal, timeoutMs, { diagnose, isChanging, hasStoppedWaiting });
 }
 
 function notFollowing({ id }: SupervisedNode): string {

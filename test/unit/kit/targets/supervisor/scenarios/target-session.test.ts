@@ -5,6 +5,9 @@ import {
   type SessionDependencies,
 } from "../../../../../../src/kit/targets/supervisor/scenarios/target-session.ts";
 
+const { signal } = new AbortController();
+const SIGNALS = { cancelled: signal, aborted: signal };
+
 test("a session reverts clocks before it restores the cluster, and then topics, newest first", async () => {
   const calls: [string, object][] = [];
   const results: Record<string, object> = {
@@ -16,11 +19,11 @@ test("a session reverts clocks before it restores the cluster, and then topics, 
     return Promise.resolve(results[name] ?? {});
   };
   const dependencies = {
-    cluster: new Proxy({}, { get: (_, name: string) => operationNamed(name) }),
+    operationsOf: () => new Proxy({}, { get: (_, name: string) => operationNamed(name) }),
     gate: { open: ignore },
     history: { onApplicationRunning: ignore },
   } as unknown as SessionDependencies;
-  const session = new ClusterSession(dependencies, new AbortController().signal, ignore);
+  const session = new ClusterSession(dependencies, SIGNALS, ignore);
 
   await session.inject({ kind: "configure-topic", topic: "orders", config: { "flush.ms": "5" } });
   await session.inject({ kind: "skew-clock", nodes: [1], ms: 60_000 });
@@ -41,8 +44,8 @@ test("a session reverts clocks before it restores the cluster, and then topics, 
 
 test("the eviction of a running client is a fault in the timeline", async () => {
   const add = vi.fn<SessionDependencies["history"]["add"]>();
-  const dependencies = { history: { add } } as unknown as SessionDependencies;
-  const session = new ClusterSession(dependencies, new AbortController().signal, ignore);
+  const dependencies = { history: { add }, operationsOf: ignore } as unknown as SessionDependencies;
+  const session = new ClusterSession(dependencies, SIGNALS, ignore);
   vi.spyOn(session, "expireClients").mockResolvedValue(["billing"]);
 
   await session.evictClients([5]);
