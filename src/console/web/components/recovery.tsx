@@ -34,8 +34,8 @@ export function RestoreButton(props: { class?: string }) {
 }
 
 async function restore(): Promise<void> {
-  // A cancelled scenario waits until the cluster is healthy, which the other faults may prevent.
-  await Promise.all([control("cancelScenarios", {}), endFaults()]);
+  await control("cancelScenarios", {});
+  await endFaults();
   await control("waitUntilHealthy", { timeoutMs: 120_000 });
 }
 

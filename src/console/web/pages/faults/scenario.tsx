@@ -1,3 +1,4 @@
+import { useRef } from "preact/hooks";
 import { isCrashScenario, SCENARIO_NAMES } from "../../../../faults/scenarios/table.ts";
 import type { StartedScenario } from "../../../../kit/control/api/active-faults.ts";
 import { ActionButton } from "../../components/action-button.tsx";
@@ -15,13 +16,16 @@ const WAITING = "In progress. Its faults start with the next request that it can
 /** Runs a sequence of faults that is aimed at the clients' traffic. */
 export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenario[] }) {
   const action = useAction();
+  const outcomes = useRef<HTMLDivElement>(null);
   return (
     <Card title="Scenario">
       <form
         class="inline-form"
         onSubmit={(event) => {
           event.preventDefault();
-          action.run(() => start(new FormData(event.currentTarget)));
+          const form = new FormData(event.currentTarget);
+          // The focus leaves the form, so that a second Enter starts no second scenario.
+          action.run(() => start(form).then(() => outcomes.current?.focus()));
         }}
       >
         <Select label="Name" name="name" choices={NAMES} />
@@ -45,15 +49,17 @@ export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenari
       </form>
       <p class="muted small">
         A scenario on nodes, disks or the network ends by healing the network and starting all
-        nodes. That ends your own faults on them too.
+        nodes. That ends your own faults on them too. Cancel takes back only the scenario's faults.
       </p>
       <ErrorNotice message={action.error} />
-      {scenarios.map((scenario, index) => (
-        <div key={index} class="stack">
-          <h3>{[scenario.name, scenario.topic, scenario.group].filter(Boolean).join(", ")}</h3>
-          <Outcome {...scenario} />
-        </div>
-      ))}
+      <div ref={outcomes} tabIndex={-1} class="stack">
+        {scenarios.map((scenario, index) => (
+          <div key={index} class="stack">
+            <h3>{[scenario.name, scenario.topic, scenario.group].filter(Boolean).join(", ")}</h3>
+            <Outcome {...scenario} />
+          </div>
+        ))}
+      </div>
     </Card>
   );
 }
@@ -68,15 +74,16 @@ async function start(form: FormData): Promise<void> {
   await control("startScenario", { name, topic, group });
 }
 
-function Outcome({ faults, result, error }: StartedScenario) {
+function Outcome({ faults, isCancelled, result, error }: StartedScenario) {
   if (error !== undefined) return <ErrorNotice message={error} />;
   const steps = result?.steps ?? faults;
   if (result?.steps.length === 0)
     return <Notice tone="warning">The scenario was cancelled, so nothing was injected.</Notice>;
-  if (steps.length === 0) return <p class="muted">{WAITING}</p>;
+  const status = isCancelled ? "Cancelling." : "In progress.";
+  if (steps.length === 0) return <p class="muted">{isCancelled ? status : WAITING}</p>;
   return (
     <>
-      {result === undefined && <p class="muted">In progress. So far:</p>}
+      {result === undefined && <p class="muted">{status} So far:</p>}
       <ol>
         {steps.map((step, index) => (
           <li key={index}>{step}</li>
