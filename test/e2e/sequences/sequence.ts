@@ -99,6 +99,6 @@ function choose(random: Random, kinds: readonly Kind[]): Call {
   return pick(random, pick(random, lots));
 }
 
-function pick<T>(random: Random, items: readonly T[]): T {
+export function pick<T>(random: Random, items: readonly T[]): T {
   return items[randomBelow(random, items.length)]!;
 }
