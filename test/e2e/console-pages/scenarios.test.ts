@@ -126,10 +126,7 @@ describe.skipIf(!hasBrowser)("scenarios and outages", () => {
     await user.sees(card, /( Node \d was killed\.){3}$/);
     await cluster.node(3).injectDiskFault({ fault: { kind: "error" }, sticky: true });
     await user.press("Restore the cluster", user.page.getByRole("main"));
-    await user.sees(
-      card,
-      /killed\. The scenario was cancelled\. Node 3 has crashed: .* disk fault/,
-    );
+    await user.sees(card, /killed\. The scenario was cancelled\./);
     await user.sees(user.page.getByRole("banner"), /Live$/);
     await cluster.waitUntilHealthy({ timeoutMs: WAIT_MS });
   });

@@ -34,7 +34,8 @@ export function RestoreButton(props: { class?: string }) {
 }
 
 async function restore(): Promise<void> {
-  await control("cancelScenarios", {});
+  // A scenario may need a healthy cluster to take back a topic's change, and may inject a fault before it stops.
+  await Promise.all([control("cancelScenarios", {}), endFaults()]);
   await endFaults();
   await control("waitUntilHealthy", { timeoutMs: 120_000 });
 }

@@ -99,7 +99,7 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   readonly log: NodeLog;
   /** Whether the user, and not a scenario, has last paused or ended a process of the node. */
   isHaltedByUser = false;
-  /** The injected disk fault that has last hit the node's latest process. */
+  /** The injected disk fault, other than a delay, that has last hit the node's latest process. */
   diskHit: { readonly faultId: number; readonly isOfUser: boolean } | null = null;
   protected readonly cluster: ClusterLayout;
   protected readonly listeners: NodeListeners;

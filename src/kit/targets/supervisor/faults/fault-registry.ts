@@ -107,8 +107,9 @@ export class FaultRegistry {
     entry.hits += 1;
     const [info, { isOfUser }] = [infoOf(entry), entry];
     if (isSpent(info)) entry.endMs ??= this.#nowMs();
-    if (info.kind === "disk") node.diskHit = { faultId: id, isOfUser };
-    else if (info.rule.action in CLUSTER_FAULTS) node.isHaltedByUser = isOfUser;
+    if (info.kind !== "disk") {
+      if (info.rule.action in CLUSTER_FAULTS) node.isHaltedByUser = isOfUser;
+    } else if (info.rule.fault.kind !== "delay") node.diskHit = { faultId: id, isOfUser };
     CALLER.run({ isUser: isOfUser }, () => this.#history.onHit(info, node.id));
   }
 

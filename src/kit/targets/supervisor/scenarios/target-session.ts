@@ -103,12 +103,15 @@ export class ClusterSession implements TargetSession {
   #diskFaultId: number | null = null;
   #needsRecovery = false;
   #isClosing = false;
+  /** Until then, the undo of a topic's change waits even after an abort, so that it outlasts an election. */
+  #undoEndMs = 0;
 
   constructor(dependencies: SessionDependencies, signals: SessionSignals, onClosed: () => void) {
     this.#dependencies = dependencies;
     // After an abort, no step waits, and the cleanup waits only while no fault of the user's is in its way.
     const hasStoppedWaiting = (): boolean =>
-      signals.aborted.aborted && (!this.#isClosing || isImpaired(dependencies.state));
+      signals.aborted.aborted &&
+      (!this.#isClosing || (isImpaired(dependencies.state) && clock.nowMs() > this.#undoEndMs));
     const cluster = (this.#cluster = dependencies.operationsOf({
       isUser: false,
       hasStoppedWaiting,
@@ -179,6 +182,7 @@ export class ClusterSession implements TargetSession {
   }
 
   revertConfigs(): Promise<void> {
+    this.#undoEndMs = clock.nowMs() + FAILOVER_MARGIN_MS;
     return this.#undo((fault) => !disturbsNodes(fault));
   }
 

@@ -4,6 +4,7 @@ import {
   ClusterSession,
   type SessionDependencies,
 } from "../../../../../../src/kit/targets/supervisor/scenarios/target-session.ts";
+import type { Caller } from "../../../../../../src/kit/targets/supervisor/state/caller.ts";
 
 const { signal } = new AbortController();
 const SIGNALS = { cancelled: signal, aborted: signal };
@@ -53,4 +54,24 @@ test("the eviction of a running client is a fault in the timeline", async () => 
   expect(add.mock.calls).toEqual([
     ["expire-member", "The session of a member of group billing expired"],
   ]);
+});
+
+test("beside a node that is down, a cancelled session still waits to take back a topic's change", async () => {
+  const abortion = new AbortController();
+  const stops: (boolean | undefined)[] = [];
+  const dependencies = {
+    operationsOf: (caller: Caller) => ({
+      reassign: () => Promise.resolve({ previous: [stops.push(caller.hasStoppedWaiting?.())] }),
+    }),
+    state: { nodes: [{ state: "killed" }], links: { all: [] }, faults: { active: [] } },
+    gate: { open: ignore },
+    history: { onApplicationRunning: ignore },
+  } as unknown as SessionDependencies;
+  const signals = { cancelled: abortion.signal, aborted: abortion.signal };
+  const session = new ClusterSession(dependencies, signals, ignore);
+  await session.inject({ kind: "reassign", topic: "orders", partition: 0, replicas: [3] });
+  abortion.abort();
+  await session.close();
+
+  expect(stops).toEqual([false, false]);
 });
