@@ -105,7 +105,7 @@ export class ClusterState {
   }
 
   #faultAfter(event: Extract<ClusterEvent, FaultFact>): RecordedFault {
-    // A second beginning replaces the first: a kill turns out to be a power loss.
+    // A second beginning replaces the first. Earlier releases have saved a power loss after a kill that way.
     if (event.kind === "fault-begin") return event.fault;
     const fault = must(this.#faults.get(event.faultNumber), "the fault has begun");
     if (event.kind === "fault-hit") return { ...fault, nodeIds: [...fault.nodeIds, event.nodeId] };

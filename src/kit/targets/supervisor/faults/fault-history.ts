@@ -119,21 +119,11 @@ export class FaultHistory {
     this.#endingSinceMs.delete(id);
     if (state === "starting") return;
     const key = `node ${id}`;
+    this.#end(key);
     const kind = NODE_FAULTS[state];
-    if (kind === undefined) {
-      this.#end(key);
-      return;
-    }
+    if (kind === undefined) return;
     const description = kind === "crash" ? `Node ${id} crashed` : sentenceOf(kind, { nodes: [id] });
-    const summary = { kind, description, nodeIds: [id] };
-    const [open] = this.#open.get(key) ?? [];
-    // A kill that is followed by the loss of the page cache has the effect of a power loss.
-    if (open !== undefined && previous === "killed")
-      this.#dependencies.append({ ...open, fault: { ...open.fault, ...summary } });
-    else {
-      this.#end(key);
-      this.#begin(key, summary, startMs);
-    }
+    this.#begin(key, { kind, description, nodeIds: [id] }, startMs);
   }
 
   /** Records a hit of a request fault or disk fault. The fault starts with its first hit. */

@@ -18,7 +18,13 @@ function setUp() {
 test.each<[NodeState[], unknown[]]>([
   [["stopped", "starting", "running"], []],
   [["running", "killed", "starting", "running"], [["kill", 1, 3]]],
-  [["running", "killed", "powered-off"], [["power-off", 1, null]]],
+  [
+    ["running", "killed", "powered-off"],
+    [
+      ["kill", 1, 2],
+      ["power-off", 2, null],
+    ],
+  ],
   [
     ["running", "paused", "killed", "starting", "crashed"],
     [
