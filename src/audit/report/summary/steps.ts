@@ -210,7 +210,12 @@ export function labelOfResult(result: StepResult): string {
 }
 
 /** Returns the totals, such as "Steps: 21 passed, 2 failed, 19 not played", and the reason for an early end. Every format shows them. */
-export function describeStepTotals({ steps = [], earlyEnd, verdict }: AuditReport): string[] {
+export function describeStepTotals({
+  steps = [],
+  earlyEnd,
+  verdict,
+  coverage,
+}: AuditReport): string[] {
   const totals = Object.entries(RESULT_WORDS)
     .flatMap(([result, { word }]) => {
       const { length } = steps.filter((step) => step.result === result);
@@ -220,6 +225,8 @@ export function describeStepTotals({ steps = [], earlyEnd, verdict }: AuditRepor
     .join(", ");
   if (totals === "") return [];
   const isUnblamed = verdict === "failed" && steps.every(({ result }) => result !== "failed");
-  const line = `Steps: ${totals}${isUnblamed ? ". The harm is not blamed on any step." : ""}`;
+  const leftOutCount = coverage?.leftOutByQuick?.length ?? 0;
+  const leftOut = leftOutCount > 0 ? `, ${leftOutCount} left out by the quick set` : "";
+  const line = `Steps: ${totals}${leftOut}${isUnblamed ? ". The harm is not blamed on any step." : ""}`;
   return earlyEnd ? [line, EARLY_ENDS[earlyEnd.cause]] : [line];
 }

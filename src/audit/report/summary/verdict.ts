@@ -88,11 +88,11 @@ export function conclusionOf(report: Report): Conclusion {
   // Outside a run, the profile is a flag of another command.
   const remedy = report.coverage ? KAFKA_PROFILE.runFlag : KAFKA_PROFILE.command;
   const common = { verdict, label: verdict, notes };
-  const prefix = partialRunPrefixOf(report);
+  const limit = partialRunLimitOf(report);
   if (verdict === "passed")
     return {
       ...common,
-      headline: prefix + passingHeadline(report),
+      headline: limit + passingHeadline(report),
       notes: [
         ...notes,
         ...describeScope(report),
@@ -103,17 +103,17 @@ export function conclusionOf(report: Report): Conclusion {
   if (verdict === "failed")
     return {
       ...common,
-      headline: prefix + titlesOf(errorsIn(report)),
+      headline: `${titlesOf(errorsIn(report))} ${limit}`.trimEnd(),
       notes: notes.concat(breakdown ?? interruptionIn(report) ?? []),
     };
   const subject = knownIn(report).length > 0 ? "Harm beyond the known findings" : "Data loss";
   return breakdown === undefined
-    ? { ...common, headline: `${prefix}${subject} is neither shown nor ruled out` }
+    ? { ...common, headline: `${limit}${subject} is neither shown nor ruled out` }
     : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
 }
 
 /** Returns the words that keep the verdict of a partial run from being read as that of a whole one, or "". */
-function partialRunPrefixOf({ verdict, run, coverage }: Report): string {
+function partialRunLimitOf({ verdict, run, coverage }: Report): string {
   if (run?.isLastFailed && verdict === "passed") return "(last failed steps only) ";
   const leftOut = coverage?.leftOutByQuick;
   if (leftOut === undefined) return "";

@@ -12,7 +12,6 @@ function summaryOf(leftOutByQuick: string[], changes: Partial<AuditReport>): str
 
 test.for([
   { label: "PASSED", changes: {} },
-  { label: "FAILED", changes: { findings: [LOST] } },
   { label: "INCONCLUSIVE", changes: { doubts: [DOUBT] } },
 ])("a quick run names its set after $label", ({ label, changes }) => {
   expect(summaryOf(["backlog", "idle/sigterm"], changes)).toContain(
@@ -22,4 +21,17 @@ test.for([
 
 test("a quick run that has seen no traffic does not claim to have left out 0 steps", () => {
   expect(summaryOf([], { doubts: [DOUBT] })).toContain("INCONCLUSIVE: (quick set) Data loss");
+});
+
+test("the headline of a failed quick run begins with the loss", () => {
+  expect(summaryOf(["backlog", "idle/sigterm"], { findings: [LOST] })).toMatch(
+    /^FAILED: \d+ acknowledged records lost \(quick set, 2 steps left out\)$/m,
+  );
+});
+
+test("the totals of the steps have the headline's count, apart from the steps that were not played", () => {
+  const earlyEnd = { cause: "bail", unplayedSteps: ["lost-ack"] } as const;
+  expect(summaryOf(["backlog", "idle/sigterm"], { findings: [LOST], earlyEnd })).toContain(
+    "Steps: 1 not played, 2 left out by the quick set",
+  );
 });
