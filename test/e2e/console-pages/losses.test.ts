@@ -37,7 +37,13 @@ describe.skipIf(!hasBrowser)("the console after failures", () => {
       profile: "durable",
       nodes: 1,
       config: { "offsets.topic.num.partitions": 1, "holdfast.disk.page.cache.age.ms": 3_600_000 },
-      topics: { own: {}, risky: {}, clicks: { config: { "flush.messages": "1000000" } } },
+      topics: {
+        own: {},
+        risky: {},
+        a: {},
+        b: {},
+        clicks: { config: { "flush.messages": "1000000" } },
+      },
       ...WAIT,
     });
     api = new ConsoleClient(cluster.controlUrl);
@@ -71,6 +77,17 @@ describe.skipIf(!hasBrowser)("the console after failures", () => {
     expect(followed.conclusion).toMatch(/^PASSED.*Allowed, and not tested: acks-below-all:risky/s);
     await followed.user.checksAccessibility();
     expect((await audit({ Allow: "acks" })).conclusion).toMatch(/^Allow: unknown risk "acks"/);
+  });
+
+  test("two entries for allow can be pasted from their remedy", async () => {
+    const producer = kafka().producer();
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    for (const topic of ["a", "b"])
+      await producer.send({ topic, acks: 1, messages: [{ value: "v" }] });
+    const { conclusion } = await audit({ Topics: "a, b" });
+    const [, Allow = ""] = /add (.*) to the option allow/.exec(conclusion) ?? [];
+    expect((await audit({ Topics: "a, b", Allow })).conclusion).toMatch(/^PASSED/);
   });
 
   test("the stored records are unknown while all nodes are down", async () => {

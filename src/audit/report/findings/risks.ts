@@ -60,7 +60,7 @@ export function describeRisk(risk: CodedRisk): Doubt {
   return {
     code: risk.code,
     reason,
-    remedy: `${remedy} To accept the risk instead, add ${list(entries.map((entry) => JSON.stringify(entry)))} to the option allow.`,
+    remedy: `${remedy} To accept the risk instead, add ${entries.map((entry) => JSON.stringify(entry)).join(", ")} to the option allow.`,
     entries: [...new Set([...entries, ...aliasesOf(risk)])],
   };
 }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { problemOfEntry } from "../../../../../src/audit/checks/results/risk.ts";
 import { combine, withoutRisks, withRisks } from "../../../../../src/audit/report/combine.ts";
+import { describeRisk } from "../../../../../src/audit/report/findings/risks.ts";
 import type { RunReport } from "../../../../../src/audit/report/model/reporter.ts";
 import type { AuditReport, Doubt } from "../../../../../src/audit/report/model/types.ts";
 import { formatSummary } from "../../../../../src/audit/report/summary/summary.ts";
@@ -61,6 +62,16 @@ describe("acks below all", () => {
     script.fault("kill", [1]);
     script.elect(2, { keep: 0 });
     expect(outcomeOf(await script.audit({ allow }))).toBe("failed");
+  });
+
+  test("the entries for two topics can be pasted into a list", () => {
+    const risk = {
+      code: "acks-below-all",
+      subjects: ["a", "b"],
+      clientIds: [],
+      acks: [1],
+    } as const;
+    expect(describeRisk(risk).remedy).toContain('add "acks-below-all:a", "acks-below-all:b" to');
   });
 
   test("an entry for one topic does not allow another", async () => {
