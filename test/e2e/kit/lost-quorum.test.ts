@@ -1,7 +1,6 @@
 // The textbook test of min.insync.replicas kills two of three brokers, which by default are also the controllers.
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { parse } from "yaml";
-import { type Cluster, type ClusterSpec, startCluster } from "../../../src/index.ts";
+import { type Cluster, startCluster } from "../../../src/index.ts";
 import { sendOnce } from "./kafkajs.ts";
 
 const NOW = { timeoutMs: 0 };
@@ -42,10 +41,9 @@ describe("after two of three nodes are killed", () => {
   });
 
   test("the ISR shrinks in the cluster that the timeout recommends", async () => {
-    const message = await waits.waitForIsr().then(() => "", String);
-    // The options in the message are also a YAML flow mapping.
-    const spec = parse(/startCluster\((.*)\)/.exec(message)![1]!) as ClusterSpec;
-    const separate = await startCluster({ profile: "durable", ...spec, topics });
+    const broker = { roles: ["broker"] } as const;
+    const nodes = [broker, broker, broker, { roles: ["controller"] }] as const;
+    const separate = await startCluster({ profile: "durable", nodes, topics });
     onTestFinished(() => separate.close());
     await separate.node(2).kill();
     await separate.node(3).kill();

@@ -6,14 +6,13 @@ import type { SupervisedNode } from "../../nodes/node.ts";
 type Voter = Pick<SupervisedNode, "id" | "state" | "isBroker">;
 
 const SEPARATE_CONTROLLER =
-  "To keep the quorum while brokers fail, use more nodes or a separate controller: " +
-  'startCluster({ nodes: [{ roles: ["broker"] }, { roles: ["broker"] }, { roles: ["broker"] }, { roles: ["controller"] }] }).';
+  'To keep the quorum while brokers fail, use a cluster with more nodes, or with a separate controller: a node whose only role is "controller".';
 
 const NEW_CLUSTER = "To go on with an empty cluster, wipe all nodes, and then start them together.";
 
 const START_TOGETHER = "Start several with one call, or concurrently.";
 
-/** The sentences of `explainNoController` that concern only the code of a test. */
+/** The sentences of `explainNoController` that concern only the set-up and the code of a test. */
 export const ADVICE_FOR_CODE: readonly string[] = [START_TOGETHER, SEPARATE_CONTROLLER];
 
 /** Returns the voters that can win an election. If there is none, the quorum is lost until the test acts. */

@@ -17,6 +17,10 @@ test.for([
   );
 });
 
+test("gives no code, because the console, the CLI, pytest and JUnit show the same sentences", () => {
+  expect(explainNoController(votersIn(["killed"]), [], []).join(" ")).not.toMatch(/\w\(/);
+});
+
 test.for([
   ["one is still starting", votersIn(["running", "starting", "killed"]), []],
   ["one link is blocked", votersIn(["running", "running", "running"]), [BLOCKED]],
