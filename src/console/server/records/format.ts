@@ -13,13 +13,13 @@ const CONTROL_CHARACTER = /[^\P{Cc}\t\n\r]/u;
 /** A character other than printable ASCII, or a run of spaces. */
 const MAY_LOOK_DIFFERENT = /[^ -~]| {2}/;
 /** A search that can match collapsed spaces, an escape such as `\u{1b}`, or hex digits. No other needs a cell's text. */
-const MAY_NEED_CELL_TEXT = /[ \\{}]|^[\da-fu]+$/;
+const MAY_NEED_CELL_TEXT = /[ \\{}]|^[\dA-FU]+$/;
 
 /** Returns the test of a filter. It searches whole keys and values, also beyond MAX_PAYLOAD_BYTES. */
 export function matcherOf(filter: RecordFilter = {}): (record: DecodedRecord) => boolean {
-  const [key = "", header = "", text = ""] = [filter.key, filter.header, filter.text].map((each) =>
-    each?.toLowerCase(),
-  );
+  const key = foldCase(filter.key ?? "");
+  const header = foldCase(filter.header ?? "");
+  const text = foldCase(filter.text ?? "");
   return (record) =>
     (key === "" || inPayload(record.key, key)) &&
     (header === "" || inHeaders(record, header)) &&
@@ -74,10 +74,11 @@ export function payloadOf(bytes: Buffer | null, maxBytes = MAX_PAYLOAD_BYTES): P
 }
 
 function inPayload(bytes: Buffer | null, wanted: string): boolean {
-  if (bytes === null) return wanted === "null";
-  if (!MAY_NEED_CELL_TEXT.test(wanted)) return bytes.toString().toLowerCase().includes(wanted);
+  if (bytes === null) return wanted === "NULL";
+  if (isHexOf(bytes, wanted)) return true;
+  if (!MAY_NEED_CELL_TEXT.test(wanted)) return foldCase(bytes.toString()).includes(wanted);
   // A cell has the word "hex" before the digits.
-  const label = wanted.startsWith("hex ") ? "hex " : "";
+  const label = wanted.startsWith("HEX ") ? "hex " : "";
   return contains(bytes.toString(), wanted, () => `${label}${payloadOf(bytes, Infinity)?.data}`);
 }
 
@@ -91,7 +92,17 @@ function inHeaders({ headers }: DecodedRecord, wanted: string): boolean {
 /** Searches the text itself, and then what the table shows for it, if that may differ. */
 function contains(text: string, wanted: string, shown: () => string): boolean {
   return (
-    text.toLowerCase().includes(wanted) ||
-    (MAY_LOOK_DIFFERENT.test(text) && lineOf(shown()).toLowerCase().includes(wanted))
+    foldCase(text).includes(wanted) ||
+    (MAY_LOOK_DIFFERENT.test(text) && foldCase(lineOf(shown())).includes(wanted))
   );
+}
+
+/** Whether `wanted` is all of the bytes in hex. A part would not do: a search for 20 would find every text with a space. */
+function isHexOf(bytes: Buffer, wanted: string): boolean {
+  return wanted.length === 2 * bytes.length && foldCase(bytes.toString("hex")) === wanted;
+}
+
+/** Returns upper case, because the lower case of Σ depends on its place in a word. Lower case comes first for capitals such as ẞ. */
+function foldCase(text: string): string {
+  return text.toLowerCase().toUpperCase();
 }
