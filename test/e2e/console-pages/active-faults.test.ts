@@ -71,6 +71,13 @@ describe.skipIf(!hasBrowser)("the state of the Faults page", () => {
     await user.checksAccessibility();
   });
 
+  test("the timeout that a remedy names has a field", async () => {
+    const { user, card } = await openFaults("Scenario");
+    await user.fill({ Name: "lost-ack", "Timeout (ms)": "1" }, card);
+    await user.press("Run", card);
+    await user.sees(card.getByRole("alert"), /It waited 1 ms .* raise the timeout\.$/);
+  });
+
   test("a request fault or disk fault is listed until it is spent", async () => {
     const { user, card } = await openFaults("Active faults");
     const fields = { "Delay (ms)": "1", Times: "1" };
@@ -96,6 +103,38 @@ describe.skipIf(!hasBrowser)("the state of the Faults page", () => {
     ).rejects.toThrow('operation is "open", must be writev for shortWrite');
   });
 
+  test("a skewed clock can be undone in the list", async () => {
+    const { user, card } = await openFaults("Active faults");
+    await cluster.node(1).skewClock(1000);
+    await user.press("Undo The clock of node 1 was skewed by 1000 ms.", card);
+    await user.sees(card, NO_FAULT);
+  });
+
+  test.for([
+    ["faults", "Undo Node 3 is paused."],
+    ["", "Resume node 3"],
+    ["topics/orders/partitions/0", "Resume node 3"],
+  ] as const)("a paused node can be resumed at #/%s", async ([link, button]) => {
+    const user = new User((await openUrl(`${cluster.controlUrl}#/${link}`)).page);
+    const main = user.page.getByRole("main");
+    await cluster.node(3).pause();
+    await user.sees(main, "Paused");
+    await user.press(button, main);
+    await cluster.waitUntilHealthy({ timeoutMs: WAIT_MS });
+  });
+
+  test("a kill stays in the timeline after a power loss", async () => {
+    const { user } = await openFaults("Timeline");
+    const bar = (title: string) => user.page.getByTitle(new RegExp(`^Node 3 ${title} at`));
+    await user.press("Kill node 3");
+    await bar("was killed").waitFor({ state: "attached" });
+    await user.press("Power off node 3");
+    await bar("lost power").waitFor({ state: "attached" });
+    expect(await bar("was killed").count()).toBe(1);
+    await user.press("Undo Node 3 is powered off.");
+    await cluster.waitUntilHealthy({ timeoutMs: WAIT_MS });
+  });
+
   test("faults on nodes are listed, and Restore ends them all", async () => {
     const { user, card } = await openFaults("Active faults");
     const { brokers } = cluster;
@@ -110,7 +149,7 @@ describe.skipIf(!hasBrowser)("the state of the Faults page", () => {
     await user.press("Pause node 3");
     await user.sees(
       card,
-      "The clock of node 1 was skewed by 1000 ms. Node 1 was killed. Node 3 is paused. " +
+      "The clock of node 1 was skewed by 1000 ms. Undo Node 1 was killed. Undo Node 3 is paused. Undo " +
         `Node 2 advertises ${address} instead of ${brokers[1]}`,
     );
 

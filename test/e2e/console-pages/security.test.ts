@@ -43,7 +43,10 @@ test.skipIf(!hasBrowser)(
       await user.sees(page.getByRole("main"), fault);
     }
     const active = page.getByRole("region", { name: "Active faults" });
-    await user.sees(active, /has an expired certificate\. Removed ACL: Allow .* Added ACL: Deny /);
+    await user.sees(
+      active,
+      /has an expired certificate\. Undo Removed ACL: Allow .* Added ACL: Deny /,
+    );
     await user.checksAccessibility();
 
     await user.press("Restore the cluster");

@@ -2,6 +2,7 @@ import type { NodeSummary, Quorum, QuorumMember } from "../../api/types.ts";
 import { Badge, type Tone } from "../components/badge.tsx";
 import { Card } from "../components/card.tsx";
 import { Chart } from "../components/chart.tsx";
+import { StartButtons } from "../components/node-buttons.tsx";
 import { Page } from "../components/page.tsx";
 import { PartitionTable } from "../components/partition-table.tsx";
 import { NodeStatus, PROBLEM_KINDS, PROBLEMS } from "../components/status.tsx";
@@ -80,7 +81,7 @@ export function OverviewPage() {
         <Chart label="Records per second" series={throughput} />
       </Card>
       <div class="columns">
-        <Card title="Nodes">
+        <Card title="Nodes" aside={counts.outage === null && <StartButtons nodes={nodes} />}>
           <Table
             label="Nodes"
             rows={nodes}

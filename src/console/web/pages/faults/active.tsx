@@ -23,8 +23,11 @@ function FaultList({ links, faults, states }: ActiveFaults) {
   return (
     <ul class="item-list">
       {links.length > 0 && <li>Network: {links.map(describeLink).join(", ")}</li>}
-      {states.map(({ text }) => (
-        <li key={text}>{text}</li>
+      {states.map(({ text, undo }) => (
+        <li key={text}>
+          <span class="grow">{text}</span>
+          <ActionButton label="Undo" subject={text} run={() => control(undo[0], undo[1])} />
+        </li>
       ))}
       {faults.map((fault) => (
         <li key={fault.id}>

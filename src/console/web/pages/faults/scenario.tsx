@@ -6,7 +6,7 @@ import { Input, Select } from "../../components/field.tsx";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";
 import { call, control } from "../../data/client.ts";
 import { useAction } from "../../data/use-action.ts";
-import { choiceOf, optionalTextOf } from "../../text/form.ts";
+import { choiceOf, optionalNumberOf, optionalTextOf } from "../../text/form.ts";
 
 /** Only the process that runs the application can crash it. */
 const NAMES = SCENARIO_NAMES.filter((name) => !isCrashScenario(name));
@@ -27,6 +27,7 @@ export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenari
         <Select label="Name" name="name" choices={NAMES} />
         <Input label="Topic" name="topic" placeholder="Any" />
         <Input label="Group" name="group" placeholder="Any" />
+        <Input label="Timeout (ms)" name="timeoutMs" type="number" placeholder="Default" />
         <div class="row">
           <button
             aria-disabled={action.isRunning}
@@ -65,7 +66,12 @@ async function start(form: FormData): Promise<void> {
   // These reads reject an unknown topic or group. `startScenario` accepts one, because a test may create it later.
   if (topic !== undefined) await call("partitions", { topic, limit: 0 });
   if (group !== undefined) await call("groupPartitions", { group, limit: 0 });
-  await control("startScenario", { name, topic, group });
+  await control("startScenario", {
+    name,
+    topic,
+    group,
+    timeoutMs: optionalNumberOf(form, "timeoutMs"),
+  });
 }
 
 function Outcome({ faults, result, error }: StartedScenario) {

@@ -96,7 +96,7 @@ function Replica({
           <NodeButtons
             subject={`node ${nodeId}`}
             nodes={[{ id: nodeId, state }]}
-            only={["Kill", "Power off", "Start"]}
+            only={["Kill", "Power off", state === "paused" ? "Resume" : "Start"]}
           />
         </div>
       )}
