@@ -1,5 +1,8 @@
 // Reading and writing records.
 
+/** The error for a query that cannot be read. A page takes its query from its address. */
+export const DAMAGED_LINK = "This link is damaged. Check the fields, and press Search.";
+
 /**
  * A request for records. One call scans a limited number of bytes for a limited time, so with a filter it
  * may return few records or none, and a cursor with which to go on.
@@ -41,7 +44,10 @@ export interface Tail {
   readonly positions: string;
 }
 
-/** A record matches if it contains each text that is not empty, ignoring case: as UTF-8, or as the table shows it, such as in hex. */
+/**
+ * A record matches if it contains each text that is not empty, ignoring case: as UTF-8, or as the table shows it, such as in hex.
+ * The hex digits of a whole key or value always match.
+ */
 export interface RecordFilter {
   readonly key?: string | undefined;
   /** Searched in the headers, written as `name=value, name=value`. */
@@ -63,7 +69,7 @@ export interface RecordPage {
   readonly tail: Tail;
   /** By partition, the offset at which this page starts. It replaces what a tail has returned from there on. */
   readonly startOffsets: Readonly<Record<number, number | null>>;
-  /** One sentence for each log that has been truncated or replaced since the tail's previous page. */
+  /** A notice for each log that begins after the requested offset, or has been truncated or replaced since the tail's previous page. */
   readonly losses: readonly string[];
   /** Whether there are records after the scanned range now. If not, a tail should wait before it calls again. */
   readonly hasNewer: boolean;

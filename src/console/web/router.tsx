@@ -18,8 +18,9 @@ export function Router({ link }: { link: string }) {
     case "":
       return <OverviewPage />;
     case "topics":
-      if (name === undefined) return <TopicsPage />;
+      if (!name) return <TopicsPage />;
       if (index === undefined) return <TopicPage key={name} topic={name} tab={tab} />;
+      if (!/^\d{1,9}$/.test(index)) return <NotFoundPage />;
       return <PartitionPage key={`${name}/${index}`} topic={name} partition={Number(index)} />;
     case "groups":
       return name === undefined ? <GroupsPage /> : <GroupPage key={name} group={name} />;

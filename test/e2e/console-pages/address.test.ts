@@ -3,6 +3,8 @@ import { type Cluster, startCluster } from "../../../src/index.ts";
 import { hasBrowser, openUrl } from "../../support/browser.ts";
 import { User } from "./user.ts";
 
+const BAD_GROUPS = "Groups: must be two or more groups of node ids, such as 1 | 2 3";
+
 describe.skipIf(!hasBrowser)("the console of a healthy cluster", () => {
   let cluster: Cluster;
 
@@ -37,6 +39,19 @@ describe.skipIf(!hasBrowser)("the console of a healthy cluster", () => {
   });
 
   test.for([
+    ["orders/records?partition=x", "This link is damaged."],
+    ["orders/records?start=offset&offset=1e999", "This link is damaged."],
+    ["orders/records?start=time&time=2026-01-01T1", "This link is damaged."],
+    ["orders/records?cursor=old", "This link is damaged."],
+    ["orders/partitions/0).", "The console has no page at this address."],
+    ["", "payments"],
+  ] as const)("the damaged link #/topics/%s shows %j", async ([link, text]) => {
+    const { page } = await openUrl(`${cluster.controlUrl}#/topics/${link}`);
+    await page.getByRole("alert").or(page.getByText(text)).first().waitFor();
+    expect(await page.getByRole("main").innerText()).toContain(text);
+  });
+
+  test.for([
     ["Topics", "Create topic", { Name: "a", Partitions: "-1" }, "Partitions: must be at least 1"],
     [
       "Topics",
@@ -50,6 +65,9 @@ describe.skipIf(!hasBrowser)("the console of a healthy cluster", () => {
       { Name: "a".repeat(250) },
       "Name: must have a length of at most 249",
     ],
+    ["Faults", "Partition the network", { Groups: "1 2" }, BAD_GROUPS],
+    ["Faults", "Partition the network", { Groups: "1 |" }, BAD_GROUPS],
+    ["Faults", "Partition the network", { Groups: "1 | two" }, BAD_GROUPS],
     ["Faults", "Advertise an address", { Address: "host" }, "Address: must be host:port"],
     ["Faults", "Inject a request fault", { Probability: "2" }, "Probability: must be at most 1"],
   ] as const)(

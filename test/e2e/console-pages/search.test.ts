@@ -68,6 +68,37 @@ describe.skipIf(!hasBrowser)("a search of records", () => {
     await user.sees(user.rows("Records").getByRole("button"), /^23,949 .* 23,900$/);
   });
 
+  test("a filtered tail says if it has left out older records", async () => {
+    const hay = Array.from({ length: 201 }, () => ({ value: "hay" }));
+    await fill("tailed", [[{ value: "needle" }, ...hay]]);
+    const user = await open("topics/tailed/records?tail=on&text=hay");
+    await user.sees(main(user), "Tailing · 200 records");
+    expect(await main(user).innerText()).toContain("The tail has not searched the whole log");
+    await user.checksAccessibility();
+    await search(user, { Text: "needle" });
+    await seesValues(user, "needle");
+    expect(await main(user).innerText()).not.toContain("has not searched");
+  });
+
+  test("a tail resets the start, and a removed offset gets the log's first", async () => {
+    await fill("trimmed", [[{ value: "a" }, { value: "b" }, { value: "c" }]]);
+    const admin = kafka().admin();
+    onTestFinished(() => admin.disconnect());
+    // kafkajs deletes only in a topic whose metadata it has.
+    await admin.fetchTopicOffsets("trimmed");
+    await admin.deleteTopicRecords({
+      topic: "trimmed",
+      partitions: [{ partition: 0, offset: "2" }],
+    });
+    const user = await open("topics/trimmed/records?start=offset&offset=1");
+    await seesValues(user, "c");
+    expect.soft(await main(user).innerText()).toContain("The log of trimmed-0 begins at offset 2.");
+    await user.press("Tail");
+    await user.sees(main(user), "Tailing");
+    expect(await user.page.getByLabel("Start at").inputValue()).toBe("newest");
+    expect(await user.page.getByLabel("Offset", { exact: true }).count()).toBe(0);
+  });
+
   test("finds what a cell shows, and Back returns to the previous search", async () => {
     const messages = [
       { key: Buffer.from([0, 0xab, 0xcd]), value: "key" },
@@ -75,6 +106,8 @@ describe.skipIf(!hasBrowser)("a search of records", () => {
       { value: "header", headers: { id: Buffer.from([0, 0x2a]) } },
       { value: '{\n  "id": 7\n}' },
       { value: "a\u202eb" },
+      { value: "ΟΔΟΣΑ" },
+      { value: "Hello" },
     ];
     await fill("binary", [messages]);
     const user = await open("topics/binary/records");
@@ -85,6 +118,8 @@ describe.skipIf(!hasBrowser)("a search of records", () => {
       [{ Text: "hex fffe01" }, "hex fffe01"],
       [{ Key: "null", Text: "header" }, "header"],
       [{ Text: "fffe01" }, "hex fffe01"],
+      [{ Text: "ΟΔΟΣ" }, "ΟΔΟΣΑ"],
+      [{ Text: "48656c6c6f" }, "Hello"],
       [{ Header: "id=0x002a" }, "header"],
       [{ Text: '{ "id": 7 }' }, '\\{ "id": 7 \\}'],
     ] as const) {

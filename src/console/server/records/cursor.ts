@@ -1,4 +1,5 @@
 import { ClusterError } from "../../../client/errors.ts";
+import { DAMAGED_LINK } from "../../api/records.ts";
 
 export type Direction = "older" | "newer";
 
@@ -20,8 +21,5 @@ export function decodeCursor(text: string): Cursor {
   const offsets = list.split(",").map((each) => (each === "" ? null : Number(each)));
   const isValid = offsets.every((offset) => Number.isSafeInteger(offset ?? 0));
   if (isValid && (direction === "older" || direction === "newer")) return { direction, offsets };
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    'records: the cursor is malformed. Pass the "older" or "newer" of an earlier response.',
-  );
+  throw new ClusterError("INVALID_ARGUMENT", DAMAGED_LINK);
 }

@@ -1,4 +1,5 @@
 import type { Clock } from "../../../base/clock.ts";
+import { firstFew } from "../../../base/first-few.ts";
 import type { RecordPage, RecordQuery } from "../../api/records.ts";
 import type { PartitionSummary } from "../../api/types.ts";
 import { HIGH_WATERMARK, LAST_STABLE, LOG_START } from "../kafka/offsets.ts";
@@ -85,8 +86,13 @@ export async function readRecords(
       `This page has no records of ${unreadCount} partitions, which later pages include.`,
     );
   }
+  const removals = lanes.flatMap(({ partition, bounds }, index) =>
+    bounds !== undefined && (positions[index]?.offset ?? Infinity) < bounds.logStartOffset
+      ? `The log of ${query.topic}-${partition} begins at offset ${bounds.logStartOffset}. Earlier records have been removed.`
+      : [],
+  );
   const cursors = cursorsOf(lanes, direction, source.topicId, pendingOffsetsOf(merged.records));
-  return { ...merged, warnings, losses, ...cursors };
+  return { ...merged, warnings, losses: [...losses, ...firstFew(removals)], ...cursors };
 }
 
 async function startOf(

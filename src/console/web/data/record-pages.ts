@@ -10,9 +10,9 @@ const MAX_FOUND_RECORDS = 50;
 export const MAX_TAIL_RECORDS = 200;
 const MAX_LOSSES = 5;
 
-/** Returns the cursor for the records that a search has not scanned, or null if there are none. */
+/** Returns the cursor for the records that a search or a tail has left out, or null if there are none. */
 export function restOf({ older, newer, hasNewer }: RecordPage, mode: Mode): string | null {
-  if (mode === "older") return older;
+  if (mode !== "newer") return older;
   return hasNewer ? newer : null;
 }
 

@@ -30,13 +30,19 @@ export const PARTITION_NETWORK: FaultForm = {
       </>
     );
   },
-  submit: (form) =>
-    control("partitionNetwork", {
-      groups: textOf(form, "groups")
-        .split("|")
-        .map((group) => group.match(/[^\s,]+/g)?.map(Number) ?? []),
+  submit(form) {
+    const groups = textOf(form, "groups")
+      .split("|")
+      .map((group) => group.match(/[^\s,]+/g) ?? []);
+    const areIds = (group: string[]): boolean =>
+      group.length > 0 && group.every((id) => /^\d{1,9}$/.test(id));
+    if (groups.length < 2 || !groups.every(areIds))
+      throw new Error("form: groups: must be two or more groups of node ids, such as 1 | 2 3");
+    return control("partitionNetwork", {
+      groups: groups.map((group) => group.map(Number)),
       oneWay: textOf(form, "direction") === "left to right",
-    }),
+    });
+  },
 };
 
 export const DEGRADE: FaultForm = {

@@ -93,7 +93,7 @@ export function readingOf(topic: string, form: FormData): Reading {
     isolation: choiceOf(form, "isolation", ISOLATION_LEVELS),
   };
   const cursor = textOf(form, "cursor");
-  if (form.has("tail")) return { query: { ...query, from: "newest" }, mode: "tail" };
+  if (form.has("tail")) return { query, mode: "tail" };
   if (cursor === "") return { query, mode: query.from === "newest" ? "older" : "newer" };
   return {
     query: { ...query, from: { cursor } },

@@ -1,6 +1,6 @@
 import { useMemo } from "preact/hooks";
 import { countOf } from "../../../../audit/report/text/grammar.ts";
-import type { RecordPage } from "../../../api/records.ts";
+import { DAMAGED_LINK, type RecordPage, type RecordQuery } from "../../../api/records.ts";
 import { ReadError } from "../../components/loaded.tsx";
 import { Notice } from "../../components/notice.tsx";
 import { parametersOf, pushParameters, useLink } from "../../data/address.ts";
@@ -16,12 +16,14 @@ export function RecordsTab({ topic }: { topic: string }) {
   const { parameters, reading } = useMemo(() => {
     const form = new FormData();
     for (const [name, value] of parametersOf(link)) form.set(name, value);
+    // A tail always starts at the newest records.
+    if (form.has("tail")) for (const name of ["start", "offset", "time"]) form.delete(name);
     return { parameters: form, reading: readingOf(topic, form) };
   }, [topic, link]);
   const records = useRecords(reading);
   const { page, isScanning, error } = records;
   const isTailing = reading.mode === "tail";
-  const offset = isTailing ? undefined : optionalNumberOf(parameters, "offset");
+  const offset = optionalNumberOf(parameters, "offset");
 
   const turnButton = (label: string, cursor: string | null) => {
     const isEnabled = cursor !== null && !isScanning && !isTailing;
@@ -34,7 +36,7 @@ export function RecordsTab({ topic }: { topic: string }) {
   return (
     <div class="card stack">
       <RecordQueryForm parameters={parameters} />
-      {error !== null && <ReadError message={error} />}
+      {error !== null && <ReadError message={isDamaged(reading.query) ? DAMAGED_LINK : error} />}
       {page?.losses.concat(page.warnings).map((warning, index) => (
         <Notice key={index} tone="warning">
           {warning}
@@ -59,10 +61,24 @@ export function RecordsTab({ topic }: { topic: string }) {
   );
 }
 
-/** Says that a search has stopped before the end of the topic. */
+/** Whether a link has something else in the place of a number or a time. The form's fields accept no such text. */
+function isDamaged({ partition, from }: RecordQuery): boolean {
+  const values = [partition, ...Object.values<unknown>(from)];
+  return values.some((each) => typeof each === "number" && !Number.isFinite(each));
+}
+
+/** Says that a search has stopped before the end of the topic, or that a tail has not gone back to its start. */
 function Unsearched({ page, isScanning, query, mode }: Records & Reading) {
-  const cursor = page === null || isScanning || mode === "tail" ? null : restOf(page, mode);
+  const cursor = page === null || isScanning ? null : restOf(page, mode);
   if (cursor === null || !Object.values(query.filter ?? {}).some(Boolean)) return null;
+  if (mode === "tail") {
+    return (
+      <Notice tone="warning">
+        The tail has not searched the whole log, and older records may match too. Turn Tail off to
+        search them.
+      </Notice>
+    );
+  }
   return (
     <Notice tone="warning">
       The search has stopped here, and {mode} records may match too.{" "}
