@@ -62,6 +62,24 @@ export function canLoseRecord(
   );
 }
 
+/** Merges a kill with the power loss that has ended it. The node has been down since the kill, so it can lose no later write. */
+function foldPowerLosses(faults: readonly RecordedFault[]): RecordedFault[] {
+  const all = [...faults];
+  for (const loss of faults.filter(({ kind }) => kind === "power-off")) {
+    const kill = all.find(
+      ({ kind, nodeIds, startMs, endMs }) =>
+        kind === "kill" &&
+        nodeIds[0] === loss.nodeIds[0] &&
+        startMs <= loss.startMs &&
+        loss.startMs <= (endMs ?? -Infinity),
+    );
+    if (kill === undefined) continue;
+    all[all.indexOf(kill)] = { ...loss, startMs: kill.startMs };
+    all.splice(all.indexOf(loss), 1);
+  }
+  return all;
+}
+
 /** Looks up the leaders, configs and faults that were in force at a given time. */
 export class ClusterHistory {
   readonly faults: readonly RecordedFault[];
@@ -75,7 +93,7 @@ export class ClusterHistory {
 
   constructor(source: AuditSource) {
     this.#source = source;
-    this.faults = source.faults;
+    this.faults = foldPowerLosses(source.faults);
     this.isSampled = traitsOf(source.target).isProxied;
     for (const state of [...source.partitionStates, ...source.offsetsTopic.partitionStates]) {
       const partitions = this.#states.getOrInsertComputed(state.topicId, () => []);

@@ -92,7 +92,8 @@ export async function readRecords(
       : [],
   );
   const cursors = cursorsOf(lanes, direction, source.topicId, pendingOffsetsOf(merged.records));
-  return { ...merged, warnings, losses: [...losses, ...firstFew(removals)], ...cursors };
+  const removal = removals.length === 0 ? [] : [firstFew(removals).join(" ")];
+  return { ...merged, warnings, losses: [...losses, ...removal], ...cursors };
 }
 
 async function startOf(

@@ -118,7 +118,7 @@ export class FaultHistory {
     const previous = this.#nodeStates.get(id);
     if (state === previous || (previous === undefined && state !== "running")) return;
     this.#nodeStates.set(id, state);
-    const startMs = this.#endingSinceMs.get(id);
+    const startMs = this.#endingSinceMs.get(id) ?? this.#dependencies.nowMs();
     this.#endingSinceMs.delete(id);
     if (state === "starting") return;
     const key = `node ${id}`;
