@@ -68,7 +68,7 @@ test("the tests of the consumer with a database pass", { timeout: 15 * 60_000 },
   const args = ["test", "--", "invoicing", "--reporter=verbose"];
   const output = await project.outputOf("npm", args, { folder, env: { DATABASE_URL } });
   console.log(output); // It has the duration of each test.
-  expect(output).toContain("Tests  7 passed (");
+  expect(output).toContain("Tests  8 passed (");
 });
 
 test("the tests of the consumer say that they need a database", async () => {
