@@ -1,6 +1,6 @@
 // A preload for fast-api-calls.test.ts, which needs --allow-natives-syntax. When the program exits, it makes a full garbage
 // collection likely inside Buffer's `equals`, under optimized code that this collection discards.
-/* oxlint-disable no-new-func, typescript/no-implied-eval -- Each round needs new functions, and V8's natives are not JavaScript. */
+/* oxlint-disable typescript/no-implied-eval -- Each round needs new functions, and V8's natives are not JavaScript. */
 const ROUNDS = 40;
 
 process.on("exit", () => {
