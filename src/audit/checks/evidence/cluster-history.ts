@@ -69,7 +69,7 @@ function foldPowerLosses(faults: readonly RecordedFault[]): RecordedFault[] {
     const kill = all.find(
       ({ kind, nodeIds, startMs, endMs }) =>
         kind === "kill" &&
-        nodeIds[0] === loss.nodeIds[0] &&
+        nodeIds.join() === loss.nodeIds.join() &&
         startMs <= loss.startMs &&
         loss.startMs <= (endMs ?? -Infinity),
     );
