@@ -28,7 +28,7 @@ export function explainerOf(
   areIdsVisible: boolean,
 ): (missing: MissingInput) => Explanation {
   const isReplaced = replacementTestOf(hops);
-  // An application that drops records among others, or since a fault, may have dropped the newest ones too.
+  // If older records were dropped too, or a fault was involved, an open batch does not explain the newest ones.
   const isDropping = all.some(
     ({ facts, hop, fault }) => isUneventful(facts) && (hop.next !== undefined || fault !== null),
   );

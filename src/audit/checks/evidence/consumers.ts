@@ -224,7 +224,10 @@ export class Consumers {
       });
   }
 
-  /** Returns how far the group with members has come that has most recently stopped committing a partition before `timeMs`. */
+  /**
+   * Returns the offsets of the group that was the last to stop committing a partition before `timeMs`. Groups without
+   * members do not count.
+   */
   predecessorOf(log: LogIndex, timeMs: number): { committed: number; fetched: number } | undefined {
     return [...(this.#groups.get(log)?.values() ?? [])]
       .flatMap(({ assignees, commits, lastDeliveredOffset }) => {

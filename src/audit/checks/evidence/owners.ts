@@ -7,7 +7,7 @@ export interface Owner extends Pick<AssignmentEvent, "timeMs" | "group" | "membe
   readonly isUnsubscribed: boolean;
 }
 
-/** Who has owned each partition, since when, and as a member of which group. */
+/** The assignment history of each partition: the member, its group and the time. */
 export class Owners {
   readonly #logs: LogIndexes;
   readonly #byLog = new Map<LogIndex | undefined, Owner[]>();

@@ -97,7 +97,7 @@ function isStoring(call: Call): boolean {
   return !READS.has(operation) && effect === "applied" && protocol !== "tcp" && !hasFailed(call);
 }
 
-/** Returns the database that has stored an input from outside Kafka, if a relay marks or deletes such rows, as that of a neighbour. */
+/** Returns the database that has stored an input, if it is an outbox: a neighbouring input's row was updated or deleted there. */
 export function outboxOf({ activity }: Evidence, hop: LastHop): string | undefined {
   const stored = hop.source === undefined ? hop.calls.find(isStoring) : undefined;
   const hasRelay = [hop.previous, hop.next]

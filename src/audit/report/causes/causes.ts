@@ -107,7 +107,7 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
   "out-of-group": () =>
     "Its consumer has ended, and the process stays alive without it. Another instance has taken over its partitions.",
   "owner-not-subscribed": () =>
-    "The group has assigned the partition to a member that does not subscribe to its topic, so nobody reads it. That needs no fault.",
+    "The group has assigned the partition to a member that does not subscribe to its topic, so no consumer fetches it. This also happens on a healthy cluster.",
   "right-after-stop": () => "The application holds back a part of its output until it is stopped.",
   "wrong-after-late-write": (cause) =>
     `${describeCall(cause)} ${failed(cause)}, and the application repeated it only after it had written later records of the same partition. An old value can overwrite a newer one in this way.`,
