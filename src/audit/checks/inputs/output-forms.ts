@@ -94,9 +94,11 @@ function formOf(texts: OutputText) {
 /** Numbers the repetitions of each field and value, so that one output cannot stand in for another. */
 function featuresOf(forms: readonly ReturnType<typeof formOf>[]): Set<string> {
   const features = new Set<string>();
-  for (let each of forms.flatMap(({ fields, values }) => [...fields, ...values])) {
-    while (features.has(each)) each += "'";
-    features.add(each);
+  const counts = new Map<string, number>();
+  for (const each of forms.flatMap(({ fields, values }) => [...fields, ...values])) {
+    const count = (counts.get(each) ?? 0) + 1;
+    counts.set(each, count);
+    features.add(`${count} ${each}`);
   }
   return features;
 }

@@ -24,6 +24,8 @@ export class SinkForms {
   /** The outputs in the final read, or null once an input has enough of them, and they do not deviate. */
   readonly #final = new Map<number, Outputs | null>();
   #forms: OutputForms | undefined;
+  /** The last comparison. A batch is the output of each of its inputs, which follow each other. */
+  #last: { readonly key: string; readonly deviations: string[] } | undefined;
 
   constructor(sink: string, deliveries: Deliveries, matcher: IdMatcher) {
     this.#sink = sink;
@@ -34,13 +36,13 @@ export class SinkForms {
   /** Takes each output. If the first fault precedes all output, as it may for a command, the first inputs are the references. */
   add({ content, inputs }: Row, digest: number, isFinal: boolean): void {
     const maxCount = this.#deliveries.hasStepBegun ? REFERENCES.min : REFERENCES.max;
+    let texts: OutputText | undefined;
+    const textsOf = (): OutputText => (texts ??= this.#matcher.textsOf(content));
     for (const input of inputs.filter((each) => this.#deliveries.kindOf(each) === "ordinary")) {
       if (this.#references.size < maxCount) this.#references.getOrInsert(input, new Map());
-      this.#references
-        .get(input)
-        ?.getOrInsertComputed(digest, () => this.#matcher.textsOf(content));
+      this.#references.get(input)?.getOrInsertComputed(digest, textsOf);
       const outputs = isFinal ? this.#final.getOrInsert(input, new Map()) : null;
-      outputs?.set(digest, this.#matcher.textsOf(content));
+      outputs?.set(digest, textsOf());
       if (outputs && this.#deviationsOf(outputs)?.length === 0) this.#final.set(input, null);
     }
   }
@@ -67,6 +69,10 @@ export class SinkForms {
     if (outputs === null || outputs.size < count || this.#references.size < REFERENCES.min)
       return null;
     this.#forms ??= new OutputForms(this.#references.values().map((each) => [...each.values()]));
-    return this.#forms.deviationsOf([...outputs.values()], count);
+    const key = [count, ...outputs.keys()].join();
+    if (this.#last?.key !== key) {
+      this.#last = { key, deviations: this.#forms.deviationsOf([...outputs.values()], count) };
+    }
+    return this.#last.deviations;
   }
 }
