@@ -130,6 +130,7 @@ function applicationPartsOf({ application, beforePhase }: StepContext) {
     output,
     dependencies,
     canHoldOutput: output !== null && output.topics.length + (dependencies?.list().length ?? 0) > 0,
+    seesOnlyApplication: application !== null,
     inputFetches: () => application?.fetches?.get(feed?.topic ?? ""),
     timeouts: () => application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
     groups: () => application?.groups?.() ?? [],

@@ -361,6 +361,9 @@ async function commitOrWrite(run: StepRun, first: HeldRequest): Promise<HeldRequ
   const mayCommit =
     first.transactionalIds.length > 0 ||
     (await run.absenceMs([...COMMITS, ...HEARTBEATS, "OffsetFetch"])) === 0;
+  // A producer that survives the kill would wait for its discarded write until its request times out.
+  if (mayCommit && !run.seesOnlyApplication)
+    return COMMITS.includes(first.api) ? first : run.next(COMMITS, SLOW_COMMIT_WAIT_MS);
   const request =
     first.api === "Fetch"
       ? await run.next([...COMMITS, ...WRITES], mayCommit ? SLOW_COMMIT_WAIT_MS : WRITE_WAIT_MS)

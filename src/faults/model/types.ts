@@ -108,6 +108,8 @@ export interface ScenarioRun extends SessionSteps {
   readonly output: OutputView | null;
   /** Whether the output passes a broker or a relay on its way to a sink, so that it can be held. */
   readonly canHoldOutput: boolean;
+  /** Whether every request is the application's. In a test, a write may be that of the test's own producer. */
+  readonly seesOnlyApplication: boolean;
   /** Null unless the application has dependencies. */
   readonly dependencies: DependencyControl | null;
   /** The broker at the application's only bootstrap address, if a run has given it just one. */

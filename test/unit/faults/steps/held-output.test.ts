@@ -281,3 +281,16 @@ test("application-crash-after-early-commit spares the frozen instance if another
   expect(ports).toEqual([40_000, 40_001]);
   expect(calls).toContain(`resume | SIGSTOP | ${KILL}`);
 });
+
+test("application-crash in a test waits for a rare commit, and spares the test's own producer", async () => {
+  const target = new FakeTarget(["Produce", "Produce", "OffsetCommit"]);
+  const session = await target.open({ scenario: "application-crash", apis: [] });
+  const next: TargetSession["next"] = (wanted) =>
+    wanted.apis.includes("Produce") || wanted.timeoutMs > 10_000
+      ? session.next(wanted)
+      : Promise.resolve(null);
+  const context = { session: { ...session, next }, application: null, log: () => undefined };
+  await playStep({ scenario: "application-crash" }, context);
+  expect(target.calls).toContain("delay-response 2");
+  expect(target.calls.join()).not.toContain("blackhole");
+});
