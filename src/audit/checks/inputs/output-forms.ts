@@ -4,8 +4,12 @@ import { parseJson } from "../../codecs/json.ts";
 /** Matches a sign of binary data: a control character other than a tab or line break, or U+FFFD, which replaces invalid UTF-8. */
 export const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
 
-/** A date or a time. All unharmed outputs of a short test may share it, although it says nothing about success. */
-const TIME = /\d+-\d\d-\d\d(?:T|\b)|\d+:\d\d(?::\d\d(?:[.,]\d+)?)?|\b\d{10,}(?:\.\d+)?\b/g;
+/**
+ * A UUID, a date or a time. All unharmed outputs of a short test may share it, such as the id of a connector's run, although it
+ * says nothing about success. The nil UUID may, and does not match.
+ */
+const STAMP =
+  /[\da-f]{8}-[\da-f]{4}-[1-8][\da-f]{3}-[\da-f]{4}-[\da-f]{12}|\d+-\d\d-\d\d(?:T|\b)|\d+:\d\d(?::\d\d(?:[.,]\d+)?)?|\b\d{10,}(?:\.\d+)?\b/gi;
 const TOKEN = /-?[\p{L}\d][\p{L}\d_.-]*/gu;
 
 /** Bounds of the number of references. One cannot show what varies, and more only leave fewer deviations to excuse. */
@@ -77,7 +81,7 @@ function formOf(texts: OutputText) {
         visit(each, Array.isArray(value) ? path : `${path}/${key}`);
       return;
     }
-    const text = (typeof value === "string" ? value : JSON.stringify(value)).replaceAll(TIME, "0");
+    const text = (typeof value === "string" ? value : JSON.stringify(value)).replaceAll(STAMP, "0");
     const words = text.match(TOKEN) ?? [];
     const isField = path.includes("/");
     fields.push(...(isField ? [path] : words.map((_, at) => `${path}#${at}`)));

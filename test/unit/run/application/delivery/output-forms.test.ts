@@ -21,3 +21,17 @@ test("a batch is compared once, and not once for each of its inputs", () => {
   expect(forms.gaps).toMatchObject([{ kind: "new-form", inputs: range(200, 50) }]);
   expect(compare).toHaveBeenCalledTimes(2);
 });
+
+test.for([
+  ["another UUID", "01a2feed-5384-7fbd-a682-40d191466493", false],
+  ["the nil UUID", "00000000-0000-0000-0000-000000000000", true],
+  ["a word", "failed", true],
+] as const)(
+  "only another UUID may replace the one that all references share: %s",
+  ([, run, deviates]) => {
+    const outputsOf = (id: number, value: string) => [[JSON.stringify({ id, run: value })]];
+    const shared = "01a2feeb-8def-799a-9700-c384abfffe24";
+    const forms = new OutputForms([outputsOf(1, shared), outputsOf(2, shared)]);
+    expect(forms.deviationsOf(outputsOf(3, run), 1).length > 0).toBe(deviates);
+  },
+);
