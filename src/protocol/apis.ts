@@ -153,6 +153,31 @@ import {
   updateRaftVoterRequest,
   updateRaftVoterResponse,
 } from "./messages/82-update-raft-voter.ts";
+import {
+  shareGroupHeartbeatRequest,
+  shareGroupHeartbeatResponse,
+} from "./messages/76-share-group-heartbeat.ts";
+import {
+  shareGroupDescribeRequest,
+  shareGroupDescribeResponse,
+} from "./messages/77-share-group-describe.ts";
+import { shareFetchRequest, shareFetchResponse } from "./messages/78-share-fetch.ts";
+import {
+  shareAcknowledgeRequest,
+  shareAcknowledgeResponse,
+} from "./messages/79-share-acknowledge.ts";
+import {
+  describeShareGroupOffsetsRequest,
+  describeShareGroupOffsetsResponse,
+} from "./messages/90-describe-share-group-offsets.ts";
+import {
+  alterShareGroupOffsetsRequest,
+  alterShareGroupOffsetsResponse,
+} from "./messages/91-alter-share-group-offsets.ts";
+import {
+  deleteShareGroupOffsetsRequest,
+  deleteShareGroupOffsetsResponse,
+} from "./messages/92-delete-share-group-offsets.ts";
 import { must } from "../base/assert.ts";
 import { includesVersion, type Message, parseVersions } from "./codec/schema.ts";
 
@@ -256,6 +281,16 @@ export const APIS = {
   unregisterBroker: api(unregisterBrokerRequest, unregisterBrokerResponse),
   addRaftVoter: api(addRaftVoterRequest, addRaftVoterResponse),
   removeRaftVoter: api(removeRaftVoterRequest, removeRaftVoterResponse),
+  shareGroupHeartbeat: api(shareGroupHeartbeatRequest, shareGroupHeartbeatResponse),
+  shareGroupDescribe: api(shareGroupDescribeRequest, shareGroupDescribeResponse),
+  shareFetch: api(shareFetchRequest, shareFetchResponse),
+  shareAcknowledge: api(shareAcknowledgeRequest, shareAcknowledgeResponse),
+  describeShareGroupOffsets: api(
+    describeShareGroupOffsetsRequest,
+    describeShareGroupOffsetsResponse,
+  ),
+  alterShareGroupOffsets: api(alterShareGroupOffsetsRequest, alterShareGroupOffsetsResponse),
+  deleteShareGroupOffsets: api(deleteShareGroupOffsetsRequest, deleteShareGroupOffsetsResponse),
 } as const;
 
 /** The name of a client-facing API in the Kafka protocol guide, such as `"Produce"`. */

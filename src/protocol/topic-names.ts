@@ -7,12 +7,13 @@ const LEGAL_NAME = /^[a-zA-Z0-9._-]*$/;
 
 export const GROUP_METADATA_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
+export const SHARE_GROUP_STATE_TOPIC = "__share_group_state";
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";
 
 const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
   GROUP_METADATA_TOPIC,
   TRANSACTION_STATE_TOPIC,
-  "__share_group_state",
+  SHARE_GROUP_STATE_TOPIC,
 ]);
 
 /** Whether this is one of Kafka's internal topics, such as __consumer_offsets. */

@@ -156,51 +156,21 @@ const STREAMS_GROUPS = keys("streams groups are not supported yet", {
   "group.streams.topology.description.plugin.class": optionalClass(),
 });
 
-const SHARE_GROUPS = keys("share groups are not supported yet", {
-  "errors.deadletterqueue.auto.create.topics.enable": clusterWide(boolean(false)),
-  "errors.deadletterqueue.topic.name.prefix": clusterWide(string("dlq.")),
-  "group.share.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
-  "group.share.assignor.offload.enable": internal(clusterWide(boolean(true))),
-  "group.share.assignors": list("simple"),
-  "group.share.delivery.count.limit": int(5, { min: 2, max: 10 }),
-  "group.share.dlq.manager.class.name": internal(
-    string("org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager"),
-  ),
-  "group.share.heartbeat.interval.ms": int(5000, { min: 1 }),
-  "group.share.initialize.retry.interval.ms": internal(int(30000, { min: 1 })),
-  "group.share.max.assignment.interval.ms": int(15000, { min: 0 }),
-  "group.share.max.delivery.count.limit": int(10, { min: 5, max: 25 }),
-  "group.share.max.heartbeat.interval.ms": int(15000, { min: 1 }),
-  "group.share.max.partition.max.record.locks": int(4000, { min: 2000, max: 10000 }),
-  "group.share.max.record.lock.duration.ms": int(60000, { min: 30000, max: 3600000 }),
-  "group.share.max.session.timeout.ms": int(60000, { min: 1 }),
-  "group.share.max.share.sessions": int(2000, { min: 1 }),
-  "group.share.max.size": int(200, { min: 1, max: 1000 }),
-  "group.share.min.assignment.interval.ms": int(0, { min: 0 }),
-  "group.share.min.delivery.count.limit": int(2, { min: 2, max: 5 }),
-  "group.share.min.heartbeat.interval.ms": int(5000, { min: 1 }),
-  "group.share.min.partition.max.record.locks": int(100, { min: 100, max: 2000 }),
-  "group.share.min.record.lock.duration.ms": int(15000, { min: 1000, max: 30000 }),
-  "group.share.min.session.timeout.ms": int(45000, { min: 1 }),
-  "group.share.partition.max.record.locks": int(2000, { min: 100, max: 10000 }),
-  "group.share.persister.class.name": internal(
-    string("org.apache.kafka.server.share.persister.DefaultStatePersister"),
-  ),
-  "group.share.record.lock.duration.ms": int(30000, { min: 1000, max: 3600000 }),
-  "group.share.session.timeout.ms": int(45000, { min: 1 }),
-  "share.coordinator.append.linger.ms": int(-1, { min: -1 }),
-  "share.coordinator.cached.buffer.max.bytes": clusterWide(int(1048588, { min: 524288 })),
-  "share.coordinator.cold.partition.snapshot.interval.ms": internal(int(300000, { min: 1 })),
-  "share.coordinator.load.buffer.size": int(5242880, { min: 1 }),
-  "share.coordinator.snapshot.update.records.per.snapshot": int(500, { min: 0, max: 500 }),
-  "share.coordinator.state.topic.compression.codec": int(0, {}),
-  "share.coordinator.state.topic.min.isr": short(2, { min: 1 }),
-  "share.coordinator.state.topic.num.partitions": int(50, { min: 1 }),
-  "share.coordinator.state.topic.prune.interval.ms": internal(int(300000, { min: 1 })),
-  "share.coordinator.state.topic.replication.factor": short(3, { min: 1 }),
-  "share.coordinator.state.topic.segment.bytes": int(104857600, { min: 1 }),
-  "share.coordinator.write.timeout.ms": int(5000, { min: 1 }),
-});
+const SHARE_GROUPS = keys(
+  "the share coordinator runs on the event loop, and loads no Java classes",
+  {
+    "group.share.assignor.offload.enable": internal(clusterWide(boolean(true))),
+    "group.share.dlq.manager.class.name": internal(
+      string("org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager"),
+    ),
+    "group.share.persister.class.name": internal(
+      string("org.apache.kafka.server.share.persister.DefaultStatePersister"),
+    ),
+    "share.coordinator.append.linger.ms": int(-1, { min: -1 }),
+    "share.coordinator.cached.buffer.max.bytes": clusterWide(int(1048588, { min: 524288 })),
+    "share.coordinator.load.buffer.size": int(5242880, { min: 1 }),
+  },
+);
 
 const TLS = keys("TLS is implemented by OpenSSL, and nodes always verify each other's host names", {
   "ssl.endpoint.identification.algorithm": perBroker(string("https")),

@@ -7,6 +7,7 @@ import { CONNECTION_KEYS, HOLDFAST_KEYS, LISTENER_KEYS, NODE_KEYS } from "./keys
 import { QUORUM_KEYS } from "./keys-quorum.ts";
 import { TLS_KEYS } from "./keys-tls.ts";
 import { AUTHENTICATION_KEYS, SASL_KEYS } from "./keys-sasl.ts";
+import { SHARE_KEYS } from "./keys-share.ts";
 import { TRANSACTION_KEYS } from "./keys-transactions.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
@@ -24,6 +25,7 @@ export const CONFIG_KEYS = {
   ...LOG_KEYS,
   ...RETENTION_KEYS,
   ...GROUP_KEYS,
+  ...SHARE_KEYS,
   ...TRANSACTION_KEYS,
   ...AUTHORIZER_KEYS,
   ...HOLDFAST_KEYS,
