@@ -25,6 +25,7 @@ describe("franz-go and its admin client", () => {
       features: {
         "eligible.leader.replicas.version": 1,
         "group.version": 1,
+        "share.version": 2,
         "transaction.version": 2,
         "kraft.version": 1,
         "metadata.version": 30,

@@ -9,6 +9,7 @@ import {
   MAX_RECORDS_PER_REQUEST,
   METADATA_VERSION,
   metadataRecord,
+  SHARE_VERSION,
   SUPPORTED_FEATURES,
 } from "./core/controller.ts";
 import {
@@ -20,6 +21,7 @@ import {
   type MetadataImage,
   type PartitionImage,
   GROUP_VERSION_FEATURE,
+  SHARE_VERSION_FEATURE,
   TRANSACTION_VERSION_FEATURE,
   UNASSIGNED_DIRECTORY,
 } from "../metadata/image.ts";
@@ -65,6 +67,7 @@ export function bootstrapCluster(
     { name: "eligible.leader.replicas.version", featureLevel: 1 },
     { name: TRANSACTION_VERSION_FEATURE, featureLevel: transactionVersion },
     { name: GROUP_VERSION_FEATURE, featureLevel: 1 },
+    { name: SHARE_VERSION_FEATURE, featureLevel: SHARE_VERSION },
   ]
     .filter(({ featureLevel }) => featureLevel > 0)
     .map((feature) => metadataRecord("featureLevel", feature));

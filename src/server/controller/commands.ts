@@ -22,7 +22,7 @@ import {
   electionErrors,
 } from "./elect-leaders.ts";
 import type { MetadataImage } from "../metadata/image.ts";
-import { updateFeatures, type UpgradeType } from "./update-features.ts";
+import { updateFeatures, type UpgradeType, withoutFormerVoters } from "./update-features.ts";
 import type { Access } from "../security/acl/access.ts";
 import type { Operation } from "../security/acl/binding.ts";
 
@@ -242,10 +242,8 @@ export const UPDATE_FEATURES = command(APIS.updateFeatures, {
         maxVersionLevel,
         upgradeType: UPGRADE_TYPES.get(upgradeType) ?? ("unknown" as const),
       }));
-      // Nothing unregisters a controller, and one that has left the quorum must not block upgrades.
-      const voterIds = quorum().voters.map((voter) => voter.nodeId);
-      const controllers = new Map([...image.controllers].filter(([id]) => voterIds.includes(id)));
-      const decided = updateFeatures({ ...image, controllers }, { nodeId, updates, validateOnly });
+      const current = withoutFormerVoters(image, quorum());
+      const decided = updateFeatures(current, { nodeId, updates, validateOnly });
       return withResponse(decided, featuresResponse(decided.response));
     },
   errorResponse: (_request, _response, error) => featuresResponse(error),

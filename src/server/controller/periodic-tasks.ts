@@ -1,5 +1,6 @@
 import { schedulePeerTimeout, type Clock, type Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { RaftClient } from "../../raft/raft-client.ts";
 import type { ActiveController } from "./core/active-controller.ts";
 import { publishControllerMinIsr } from "./alter-configs.ts";
 import type { BrokerFencer } from "./fencing/broker-fencer.ts";
@@ -11,13 +12,15 @@ import {
   MAX_ELECTIONS_PER_RUN,
   replaceStaleLeader,
 } from "./leader-balance.ts";
-import type { MetadataImage } from "../metadata/image.ts";
+import { type MetadataImage, SHARE_VERSION_FEATURE } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { LeaderlessPartition } from "./best-log.ts";
 import { type FetchLogEnds, BestLogElections } from "./best-log-elections.ts";
+import { adoptShareVersion } from "./update-features.ts";
 
 export interface PeriodicTasksDependencies {
   readonly controller: ActiveController;
+  readonly raft: Pick<RaftClient, "quorum">;
   readonly heartbeatManager: BrokerHeartbeatManager;
   readonly fencer: BrokerFencer;
   readonly clock: Clock;
@@ -44,6 +47,7 @@ export interface ElectionConfig {
 }
 
 export interface PeriodicTasksOptions {
+  readonly nodeId: number;
   /** The value of holdfast.bootstrap.transaction.version. */
   readonly bootstrapTransactionVersion: number;
   /** The SCRAM credential records that this node writes if it creates the cluster. */
@@ -57,19 +61,23 @@ const CHECKS_PER_SESSION = 8;
 
 /**
  * The active controller's background work: fencing brokers whose sessions expired, replacing leaders
- * with stale metadata, preferred leader elections, and elections for leaderless partitions.
+ * with stale metadata, preferred leader elections, elections for leaderless partitions, and enabling
+ * share groups after an upgrade.
  */
 export class PeriodicTasks {
   readonly #dependencies: PeriodicTasksDependencies;
+  readonly #nodeId: number;
   readonly #bootstrapTransactionVersion: number;
   readonly #bootstrapRecords: readonly Buffer[];
   #timer: Timer | null = null;
   #lastBalanceMs = 0;
   #lastElectionMs = 0;
+  #lastFeatureMessage: string | null = null;
   readonly #bestLogs: BestLogElections | null;
 
   constructor(dependencies: PeriodicTasksDependencies, options: PeriodicTasksOptions) {
     this.#dependencies = dependencies;
+    this.#nodeId = options.nodeId;
     this.#bootstrapTransactionVersion = options.bootstrapTransactionVersion;
     this.#bootstrapRecords = options.bootstrapRecords ?? [];
     const { fetchLogEnds, config } = dependencies;
@@ -128,9 +136,19 @@ export class PeriodicTasks {
       fencer.fenceExpiredBrokers();
       this.#replaceStaleLeaders();
       this.#balance();
+      this.#maybeAdoptShareVersion();
       this.#bestLogs?.poll();
       if (this.#timer !== null) this.#schedule();
     });
+  }
+
+  #maybeAdoptShareVersion(): void {
+    const { controller, raft, logger } = this.#dependencies;
+    if (controller.image?.features.has(SHARE_VERSION_FEATURE) !== false) return;
+    const cluster = { nodeId: this.#nodeId, quorum: raft.quorum };
+    const message = controller.tryRun((image) => adoptShareVersion(image, cluster));
+    if (message !== null && message !== this.#lastFeatureMessage) logger.info({}, message);
+    this.#lastFeatureMessage = message;
   }
 
   #replaceStaleLeaders(): void {

@@ -4,9 +4,11 @@ import {
   apiError,
   KRAFT_VERSION,
   metadataRecord,
+  SHARE_VERSION,
   SUPPORTED_FEATURES,
 } from "./core/controller.ts";
-import type { FeatureRange, MetadataImage } from "../metadata/image.ts";
+import type { QuorumDescription } from "../../raft/raft-client.ts";
+import { type FeatureRange, type MetadataImage, SHARE_VERSION_FEATURE } from "../metadata/image.ts";
 
 /** The direction in which an UpdateFeatures request allows a feature level to change. */
 export type UpgradeType = "upgrade" | "safe downgrade" | "unsafe downgrade" | "unknown";
@@ -54,6 +56,38 @@ export function updateFeatures(
     records.push(metadataRecord("featureLevel", { name: feature, featureLevel: maxVersionLevel }));
   }
   return { records: validateOnly ? [] : records, response: null };
+}
+
+/**
+ * Finalizes share.version in a cluster that a release without that feature has created, once all nodes
+ * support it. The image must have no level for it. The response is the line to log.
+ */
+export function adoptShareVersion(
+  image: MetadataImage,
+  { nodeId, quorum }: { readonly nodeId: number; readonly quorum: QuorumDescription },
+): ControllerResult<string> {
+  const name = SHARE_VERSION_FEATURE;
+  const reason = unsupportedReason(withoutFormerVoters(image, quorum), name, SHARE_VERSION, nodeId);
+  if (reason !== null) {
+    const response = `Share groups stay disabled until every registered node supports ${name}. ${reason}`;
+    return { records: [], response };
+  }
+  return {
+    records: [metadataRecord("featureLevel", { name, featureLevel: SHARE_VERSION })],
+    response: `Enabled share groups (${name}=${SHARE_VERSION}), because every node supports them now`,
+  };
+}
+
+/**
+ * Returns the image without the controllers that have left the quorum. Nothing unregisters a
+ * controller, and such a one must not block upgrades.
+ */
+export function withoutFormerVoters(
+  image: MetadataImage,
+  { voters }: QuorumDescription,
+): MetadataImage {
+  const isVoter = (id: number): boolean => voters.some(({ nodeId }) => nodeId === id);
+  return { ...image, controllers: new Map([...image.controllers].filter(([id]) => isVoter(id))) };
 }
 
 function validateUpdate(

@@ -14,6 +14,7 @@ import {
   type PartitionImage,
   quotaEntityKey,
   type ScramCredentialImage,
+  SHARE_VERSION_FEATURE,
   TOPIC_RESOURCE,
   type TopicImage,
 } from "./image.ts";
@@ -235,8 +236,11 @@ export class ImageBuilder {
         this.#replayConfig(record);
         return;
       case "featureLevel":
-        if (record.featureLevel === 0) this.#features.delete(record.name);
-        else this.#features.set(record.name, record.featureLevel);
+        if (record.featureLevel > 0 || record.name === SHARE_VERSION_FEATURE) {
+          this.#features.set(record.name, record.featureLevel);
+        } else {
+          this.#features.delete(record.name);
+        }
         return;
       case "producerIds":
         assert(record.nextProducerId > this.#nextProducerId, "nextProducerId must increase");

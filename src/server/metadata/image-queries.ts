@@ -8,6 +8,7 @@ import {
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
+  SHARE_VERSION_FEATURE,
 } from "./image.ts";
 
 /**
@@ -21,6 +22,11 @@ export interface BrokerEndPoint {
   readonly nodeId: number;
   readonly host: string;
   readonly port: number;
+}
+
+/** Returns the finalized share.version: 0 without share groups, 1 with them, and 2 with dead-letter topics too. */
+export function shareVersionOf({ features }: MetadataImage): number {
+  return features.get(SHARE_VERSION_FEATURE) ?? 0;
 }
 
 /** Looks up a partition by topic id and index. Returns undefined if it does not exist. */

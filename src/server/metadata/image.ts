@@ -16,6 +16,9 @@ export const TRANSACTION_VERSION_FEATURE = "transaction.version";
 /** The feature whose level 1 enables the consumer group protocol (KIP-848). */
 export const GROUP_VERSION_FEATURE = "group.version";
 
+/** The feature whose level 1 enables share groups (KIP-932), and level 2 their dead-letter topics (KIP-1191). */
+export const SHARE_VERSION_FEATURE = "share.version";
+
 /** The state of one partition in the cluster metadata (Kafka's PartitionRegistration). */
 export interface PartitionImage {
   readonly partitionIndex: number;
@@ -151,7 +154,10 @@ export interface MetadataImage {
   readonly offset: number;
   /** Raft leader epoch of the record at `offset`. */
   readonly epoch: number;
-  /** Finalized features and their levels. */
+  /**
+   * Finalized features and their levels. A disabled feature is absent, except for share.version: the
+   * controller enables that one if it is absent, so level 0 records that an operator has disabled it.
+   */
   readonly features: ReadonlyMap<string, number>;
   readonly brokers: ReadonlyMap<number, BrokerImage>;
   readonly controllers: ReadonlyMap<number, ControllerImage>;

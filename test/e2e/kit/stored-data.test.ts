@@ -4,11 +4,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import kafkajs, { type Admin, type Kafka } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { parseAddress } from "../../../src/base/address.ts";
+import { Connection } from "../../../src/client/connection.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
 import { filesWith, unpack } from "../../stored/archive.ts";
 import type { Acknowledged } from "../../stored/write-data.ts";
 import { kafkaClientWith } from "../../support/kafkajs-log.ts";
-import { retryUntilSuccess } from "../../support/until.ts";
+import { retryUntilSuccess, until } from "../../support/until.ts";
 
 describe.for(["data-1"])("the data directory %s", (name) => {
   const written = JSON.parse(readFileSync(`test/stored/${name}.json`, "utf8")) as Acknowledged;
@@ -57,6 +60,24 @@ describe.for(["data-1"])("the data directory %s", (name) => {
       .sort((a, b) => a.partition - b.partition);
   }
 
+  /** Sends a request to the first broker, on a new connection. */
+  const send: Connection["send"] = async (...request) => {
+    const sasl = {
+      mechanism: "scram-sha-512",
+      username: "alice",
+      password: written.users.alice,
+    } as const;
+    const options = { clientId: "operator", timeoutMs: 60_000, security: { sasl } };
+    const connection = await Connection.open(parseAddress(cluster.brokers[0]!)!, options);
+    return connection.send(...request).finally(() => connection.close());
+  };
+
+  async function shareVersion(): Promise<number> {
+    const software = { clientSoftwareName: "test", clientSoftwareVersion: "1" };
+    const { finalizedFeatures } = await send(APIS.apiVersions, 3, software);
+    return finalizedFeatures.find(({ name }) => name === "share.version")?.maxVersionLevel ?? 0;
+  }
+
   test("keeps its profile, nodes, and topics with their configs", async () => {
     expect([cluster.profile, cluster.brokers.length]).toEqual(["durable", 3]);
     for (const [topic, { partitions, config }] of Object.entries(written.topics)) {
@@ -102,15 +123,25 @@ describe.for(["data-1"])("the data directory %s", (name) => {
     const producer = clientOf("bob").producer();
     await producer.connect();
     onTestFinished(() => producer.disconnect());
-    const send = producer.send({
+    const sent = producer.send({
       topic: written.acl.resourceName,
       messages: [{ value: "denied" }],
     });
-    await expect(send).rejects.toMatchObject({ type: "TOPIC_AUTHORIZATION_FAILED" });
+    await expect(sent).rejects.toMatchObject({ type: "TOPIC_AUTHORIZATION_FAILED" });
   });
 
   test("has its schemas", async () => {
     const response = await fetch(`${cluster.schemaRegistryUrl}/subjects/orders-value/versions/1`);
     expect(await response.json()).toMatchObject(written.schema);
+  });
+
+  test("gains share groups, and keeps an operator's downgrade across a restart", async () => {
+    await until(async () => (await shareVersion()) === 2, "share.version is 2");
+    const safeDowngrade = { feature: "share.version", maxVersionLevel: 0, upgradeType: 2 };
+    const request = { timeoutMs: 60_000, featureUpdates: [safeDowngrade] };
+    expect(await send(APIS.updateFeatures, 1, request)).toMatchObject({ errorCode: 0 });
+    await cluster.powerOff();
+    await cluster.start();
+    expect(await shareVersion()).toBe(0);
   });
 });

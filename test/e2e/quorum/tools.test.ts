@@ -107,6 +107,7 @@ describe.skipIf(whyNot !== null)("Kafka's admin tools against three nodes", () =
       ["group.version", "1"],
       ["kraft.version", "1"],
       ["metadata.version", "4.3-IV0"],
+      ["share.version", "2"],
       ["transaction.version", "2"],
     ];
     expect(await level(1)).toEqual([[ELR, "1"], ...others]);

@@ -51,6 +51,12 @@ export const METADATA_VERSION = 30;
 export const KRAFT_VERSION = 1;
 
 /**
+ * The share.version feature level of a new cluster. Kafka starts with it from metadata.version 4.4-IV0
+ * on, but the level does not depend on that version.
+ */
+export const SHARE_VERSION = 2;
+
+/**
  * The version in which each record type is written at METADATA_VERSION. Unlisted types use version
  * 0.
  */
@@ -71,6 +77,7 @@ export const SUPPORTED_FEATURES = [
   { name: "eligible.leader.replicas.version", minVersion: 0, maxVersion: 1 },
   { name: "transaction.version", minVersion: 0, maxVersion: 2 },
   { name: "group.version", minVersion: 0, maxVersion: 1 },
+  { name: "share.version", minVersion: 0, maxVersion: SHARE_VERSION },
 ] as const;
 
 /** Encodes a metadata record in the version that METADATA_VERSION requires. */

@@ -68,6 +68,7 @@ describe("bootstrapCluster", () => {
       ["eligible.leader.replicas.version", 1],
       ["transaction.version", 2],
       ["group.version", 1],
+      ["share.version", 2],
     ]);
     expect(bootstrapCluster(image).records).toEqual([]);
   });

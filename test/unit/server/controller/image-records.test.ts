@@ -169,7 +169,7 @@ describe("imageRecords", () => {
       (record) => decodeMetadataRecord(record).kind,
     );
     expect(kinds).toEqual([
-      ...["featureLevel", "featureLevel", "featureLevel", "featureLevel"],
+      ...["featureLevel", "featureLevel", "featureLevel", "featureLevel", "featureLevel"],
       ...["registerBroker", "registerBroker", "topic", "partition", "config", "producerIds"],
     ]);
     const reversed = { ...whole, features: new Map([...whole.features].reverse()) };

@@ -3,21 +3,46 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ActiveController } from "../../../../src/server/controller/core/active-controller.ts";
 import { BrokerFencer } from "../../../../src/server/controller/fencing/broker-fencer.ts";
 import { BrokerHeartbeatManager } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
-import type { ControllerResult } from "../../../../src/server/controller/core/controller.ts";
+import {
+  registerBroker,
+  registerController,
+} from "../../../../src/server/controller/broker-registration.ts";
+import {
+  type ControllerResult,
+  SUPPORTED_FEATURES,
+} from "../../../../src/server/controller/core/controller.ts";
+import { imageRecords } from "../../../../src/server/controller/image-records.ts";
+import { updateFeatures } from "../../../../src/server/controller/update-features.ts";
+import { shareVersionOf } from "../../../../src/server/metadata/image-queries.ts";
 import { PeriodicTasks } from "../../../../src/server/controller/periodic-tasks.ts";
-import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
+import {
+  EMPTY_IMAGE,
+  type FeatureRange,
+  type MetadataImage,
+} from "../../../../src/server/metadata/image.ts";
 import {
   fenceDeadBroker,
   unfenceBroker,
 } from "../../../../src/server/controller/fencing/operations.ts";
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
-import { apply, clusterOf, DEFAULTS, runOperations, topic, withTopics } from "./cluster-image.ts";
+import {
+  apply,
+  clusterOf,
+  DEFAULTS,
+  registration,
+  runOperations,
+  topic,
+  uuid,
+  withTopics,
+} from "./cluster-image.ts";
+import { CONTEXT } from "./fake-controller.ts";
 
 const INTERVAL_MS = 500;
 const SESSION_MS = 9_000;
 const ELECTION_INTERVAL_MS = 5_000;
 const NODE_ID = 4;
+const VOTER = { nodeId: 5, directoryId: uuid(), endPoints: [] };
 
 const IMAGE = withTopics(
   clusterOf(1, 2, 3, NODE_ID),
@@ -60,6 +85,7 @@ describe("PeriodicTasks", () => {
       {
         ...shared,
         controller: controller as ActiveController,
+        raft: { quorum: { ...CONTEXT.quorum(), voters: [VOTER] } },
         fencer,
         fetchLogEnds: null,
         config: () => ({
@@ -69,7 +95,7 @@ describe("PeriodicTasks", () => {
           recoveryWaitMs: Infinity,
         }),
       },
-      { bootstrapTransactionVersion: 2 },
+      { nodeId: NODE_ID, bootstrapTransactionVersion: 2 },
     );
     tasks.start();
   }
@@ -122,5 +148,61 @@ describe("PeriodicTasks", () => {
   test("keeps min.insync.replicas candidates when all sessions expire together", () => {
     clock.advanceSync(SESSION_MS + INTERVAL_MS);
     expect(partition()).toMatchObject({ leader: -1, isr: [], eligibleLeaderReplicas: [2, 3] });
+  });
+
+  describe("in a cluster from before share.version", () => {
+    const earlier = SUPPORTED_FEATURES.filter(({ name }) => name !== "share.version");
+    const levels = [...IMAGE.features].filter(([name]) => name !== "share.version");
+    const upgraded = { ...IMAGE, features: new Map(levels) };
+
+    const broker = (features: readonly FeatureRange[]) => (now: MetadataImage) =>
+      registerBroker(now, registration(7, { features }), now.offset + 1);
+    const controller =
+      (features: readonly FeatureRange[], controllerId = VOTER.nodeId) =>
+      (now: MetadataImage) => {
+        const endPoints = registration(controllerId).endPoints;
+        return registerController(now, {
+          controllerId,
+          incarnationId: uuid(),
+          endPoints,
+          features,
+        });
+      };
+
+    test.each([
+      ["broker", broker],
+      ["controller", controller],
+    ])("enables share groups when the last %s has been upgraded", (_role, register) => {
+      activate(runOperations(upgraded, register(earlier)));
+      clock.advanceSync(INTERVAL_MS);
+      expect(shareVersionOf(image)).toBe(0);
+      image = runOperations(image, register(SUPPORTED_FEATURES));
+      clock.advanceSync(INTERVAL_MS);
+      expect(shareVersionOf(image)).toBe(2);
+    });
+
+    test("does not wait for a controller that has left the quorum", () => {
+      activate(runOperations(upgraded, controller(earlier, 99)));
+      clock.advanceSync(INTERVAL_MS);
+      expect(shareVersionOf(image)).toBe(2);
+    });
+
+    test.each([0, 1])("keeps an operator's downgrade to %i, also through a snapshot", (level) => {
+      activate(upgraded);
+      clock.advanceSync(INTERVAL_MS);
+      const updates = [
+        {
+          feature: "share.version",
+          maxVersionLevel: level,
+          upgradeType: "safe downgrade" as const,
+        },
+      ];
+      const lowered = runOperations(image, (now) =>
+        updateFeatures(now, { nodeId: NODE_ID, updates, validateOnly: false }),
+      );
+      activate(apply(EMPTY_IMAGE, [...imageRecords(lowered)]));
+      clock.advanceSync(INTERVAL_MS);
+      expect(shareVersionOf(image)).toBe(level);
+    });
   });
 });

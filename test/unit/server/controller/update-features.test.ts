@@ -29,13 +29,14 @@ function run(...updates: FeatureUpdate[]) {
   return { error: response, levels: finalizedLevels(apply(IMAGE, records)) };
 }
 
-test("a new cluster finalizes metadata.version, ELR, transaction.version, group.version and kraft.version", () => {
+test("a new cluster finalizes metadata.version, ELR, transaction.version, group.version, share.version and kraft.version", () => {
   expect(finalizedLevels(IMAGE)).toEqual(
     new Map([
       ["metadata.version", 30],
       [ELR, 1],
       ["transaction.version", 2],
       ["group.version", 1],
+      ["share.version", 2],
       ["kraft.version", 1],
     ]),
   );
@@ -126,7 +127,7 @@ describe("UpdateFeatures", () => {
     [to(ELR, -1), "A feature version cannot be less than 0."],
     [to(ELR, 2), "Local controller 1 only supports versions 0-1"],
     [to("metadata.version", 29, "safe downgrade"), "Local controller 1 only supports versions 30"],
-    [to("share.version", 1), "Local controller 1 does not support this feature."],
+    [to("streams.version", 1), "Local controller 1 does not support this feature."],
     [to("kraft.version", 0, "unsafe downgrade"), "Can't downgrade the version of this feature."],
     [to(ELR, 1, "unknown"), "The controller does not support the given upgrade type."],
   ])("rejects %j with Kafka's message", (update, reason) => {
