@@ -29,6 +29,8 @@ export class BrokerProcess extends NodeProcess {
         "log.dirs": dataDirectory,
         "offsets.topic.replication.factor": 1,
         "transaction.state.log.replication.factor": 1,
+        "share.coordinator.state.topic.replication.factor": 1,
+        "share.coordinator.state.topic.min.isr": 1,
         "group.initial.rebalance.delay.ms": 0,
         // The default port of the HTTP endpoint would clash between brokers that run in parallel.
         "holdfast.admin.address": "",

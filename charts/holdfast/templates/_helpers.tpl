@@ -66,6 +66,8 @@ resources:
   "offsets.topic.replication.factor" $replicationFactor
   "transaction.state.log.replication.factor" $replicationFactor
   "transaction.state.log.min.isr" (min 2 .Values.replicas)
+  "share.coordinator.state.topic.replication.factor" $replicationFactor
+  "share.coordinator.state.topic.min.isr" (min 2 .Values.replicas)
   "group.initial.rebalance.delay.ms" 3000
   "controller.quorum.auto.join.enable" true
 -}}

@@ -20,7 +20,10 @@ const RETENTION_TIMES = [
 export function validateValues(values: BrokerValues): BrokerValues {
   checkNotGreater(values, "group.min.session.timeout.ms", "group.max.session.timeout.ms");
   checkNotGreater(values, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
-  checkConsumerProtocol(values);
+  checkGroupProtocol(values, "consumer");
+  checkGroupProtocol(values, "share");
+  checkAssignors(values);
+  checkShareLimits(values);
   const key = RETENTION_TIMES.find((each) => values[each] !== null);
   if (key !== undefined && numberOf(values[key]) === 0) {
     throw new ConfigError(`${key}=0: must be at least 1, or negative to retain records forever`);
@@ -41,21 +44,43 @@ export function checkDirectoriesNotEmpty(given: ReadonlyMap<string, Setting>): v
   );
 }
 
-function checkConsumerProtocol(values: BrokerValues): void {
+function checkGroupProtocol(values: BrokerValues, protocol: "consumer" | "share"): void {
+  const prefix = `group.${protocol}` as const;
   for (const name of ["heartbeat.interval", "session.timeout", "assignment.interval"] as const) {
-    checkNotGreater(values, `group.consumer.min.${name}.ms`, `group.consumer.${name}.ms`);
-    checkNotGreater(values, `group.consumer.${name}.ms`, `group.consumer.max.${name}.ms`);
+    checkNotGreater(values, `${prefix}.min.${name}.ms`, `${prefix}.${name}.ms`);
+    checkNotGreater(values, `${prefix}.${name}.ms`, `${prefix}.max.${name}.ms`);
   }
-  const intervalMs = values["group.consumer.heartbeat.interval.ms"];
-  const timeoutMs = values["group.consumer.session.timeout.ms"];
+  const intervalMs = values[`${prefix}.heartbeat.interval.ms`];
+  const timeoutMs = values[`${prefix}.session.timeout.ms`];
   if (intervalMs >= timeoutMs) {
     throw new ConfigError(
-      `group.consumer.heartbeat.interval.ms=${intervalMs} must be less than group.consumer.session.timeout.ms=${timeoutMs}`,
+      `${prefix}.heartbeat.interval.ms=${intervalMs} must be less than ${prefix}.session.timeout.ms=${timeoutMs}`,
     );
   }
+}
+
+function checkAssignors(values: BrokerValues): void {
   if (values["group.consumer.assignors"].length === 0) {
     throw new ConfigError("group.consumer.assignors is empty. List uniform, range or both.");
   }
+  if (values["group.share.assignors"].length !== 1) {
+    throw new ConfigError(
+      "group.share.assignors must contain exactly one assignor. Set it to simple.",
+    );
+  }
+}
+
+function checkShareLimits(values: BrokerValues): void {
+  const names = [
+    "delivery.count.limit",
+    "partition.max.record.locks",
+    "record.lock.duration.ms",
+  ] as const;
+  for (const name of names) {
+    checkNotGreater(values, `group.share.min.${name}`, `group.share.${name}`);
+    checkNotGreater(values, `group.share.${name}`, `group.share.max.${name}`);
+  }
+  checkNotGreater(values, "group.share.max.size", "group.share.max.share.sessions");
 }
 
 function checkNotGreater(values: BrokerValues, lower: ConfigKey, upper: ConfigKey): void {

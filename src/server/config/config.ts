@@ -40,6 +40,8 @@ const SINGLE_NODE_DEFAULTS: readonly Setting[] = Object.entries({
   "process.roles": "broker,controller",
   "offsets.topic.replication.factor": "1",
   "transaction.state.log.replication.factor": "1",
+  "share.coordinator.state.topic.replication.factor": "1",
+  "share.coordinator.state.topic.min.isr": "1",
 }).map(([key, value]) => ({ key, value, where: "single-node default" }));
 
 /** The keys that decide which TLS and SASL keys apply. */

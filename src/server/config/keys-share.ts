@@ -10,7 +10,10 @@ export const SHARE_KEYS = {
     ),
   ),
   "errors.deadletterqueue.topic.name.prefix": clusterWide(
-    string("dlq.", "The prefix that the name of a dead-letter topic must have."),
+    string(
+      "dlq.",
+      "The prefix that the name of a dead-letter topic must have. If it is empty, any name is allowed.",
+    ),
   ),
   "group.share.assignment.interval.ms": clusterWide(
     int(1000, { min: 0 }, "The minimum time between two target assignments of a share group."),

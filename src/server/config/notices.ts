@@ -197,6 +197,10 @@ function replicationFactors(values: BrokerValues): readonly Notice[] {
       "transaction.state.log.replication.factor",
       "transactions will not work unless __transaction_state already exists",
     ],
+    [
+      "share.coordinator.state.topic.replication.factor",
+      "share groups will not work unless __share_group_state already exists",
+    ],
   ] as const;
   return consequences
     .filter(([key]) => values[key] > 1)

@@ -56,10 +56,12 @@ export function checkClusterDiscovery(settings: readonly Setting[]): void {
       [
         "The KAFKA_CFG_* variables are for Bitnami's image, but Holdfast reads those of apache/kafka.",
         "Rename KAFKA_CFG_* to KAFKA_*, and KAFKA_KRAFT_CLUSTER_ID to CLUSTER_ID. Mount the data volume at /var/lib/kafka/data.",
-        "With fewer than three brokers, also set these, or consumer groups and transactions hang:",
+        "With fewer than three brokers, also set these, or consumer groups, transactions and share groups hang:",
         "  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1",
         "  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1",
         "  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR=1",
+        "  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR=1",
+        "  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR=1",
         "KAFKA_CLIENT_USERS creates no users. List them in KAFKA_SASL_JAAS_CONFIG for PLAIN, or in " +
           "KAFKA_HOLDFAST_BOOTSTRAP_SCRAM_CREDENTIALS for SCRAM.",
         "Kafka's tools are in /opt/kafka/bin, not in /opt/bitnami/kafka/bin.",

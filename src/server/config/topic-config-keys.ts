@@ -73,7 +73,7 @@ export const TOPIC_CONFIGS = {
     "log.cleaner.delete.retention.ms",
   ),
   "errors.deadletterqueue.group.enable": config(
-    "No effect: share groups are not supported yet.",
+    "Whether share groups may use this topic as their dead-letter topic.",
     BOOLEAN,
     "false",
   ),

@@ -12,16 +12,21 @@ import {
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
 import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
 import { placeReplicas } from "./core/placement.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
+import {
+  GROUP_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../../protocol/topic-names.ts";
 import type { Access } from "../security/acl/access.ts";
 
 /**
- * The coordinators' topics, with their names in messages. With more partitions, groups and
- * transactional ids would hash to different ones and lose their state.
+ * The coordinators' topics, with their names in messages. With more partitions, groups,
+ * transactional ids and share partitions would hash to different ones and lose their state.
  */
 const FIXED_SIZE_TOPICS: ReadonlyMap<string, string> = new Map([
   [GROUP_METADATA_TOPIC, "offsets topic"],
   [TRANSACTION_STATE_TOPIC, "transaction state topic"],
+  [SHARE_GROUP_STATE_TOPIC, "share group state topic"],
 ]);
 
 export type CreatePartitionsTopic = CreatePartitionsRequest["topics"][number];

@@ -24,7 +24,9 @@ export interface GroupConfigSpec {
 }
 
 const COUNT = intType({ min: 0 });
-const NO_EFFECT = "No effect: share groups and streams groups are not implemented yet.";
+const NO_EFFECT = "No effect: streams groups are not implemented yet.";
+const ASSIGNOR_OFFLOAD = { type: BOOLEAN, doc: "No effect: assignors run inline." };
+const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
 
 /** Matches the by_duration form of share.auto.offset.reset, in the syntax of java.time.Duration. */
 const DURATION = /^by_duration:P(?!$)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?$/i;
@@ -34,7 +36,8 @@ const AUTO_OFFSET_RESET: ConfigType<string> = {
   allowed: "earliest, latest or by_duration:PnDTnHnMn.nS",
   parse: (name, text) => {
     const value = text.trim();
-    if (value === "earliest" || value === "latest" || DURATION.test(value)) return value;
+    const isDuration = value.startsWith("by_duration:") && DURATION.test(value);
+    if (value === "earliest" || value === "latest" || isDuration) return value;
     throw invalid(
       name,
       text,
@@ -45,27 +48,45 @@ const AUTO_OFFSET_RESET: ConfigType<string> = {
 };
 
 /**
- * All group-level config keys of Kafka. Those of share and streams groups are stored and
- * described, but have no effect.
+ * All group-level config keys of Kafka. Those of streams groups are stored and described, but have no
+ * effect.
  */
 export const GROUP_CONFIGS: Readonly<Record<string, GroupConfigSpec>> = {
   "consumer.assignment.interval.ms": bounded("consumer", "assignment.interval.ms", 0),
-  "consumer.assignor.offload.enable": { type: BOOLEAN, doc: "No effect: assignors run inline." },
+  "consumer.assignor.offload.enable": ASSIGNOR_OFFLOAD,
   "consumer.heartbeat.interval.ms": bounded("consumer", "heartbeat.interval.ms", 1),
   "consumer.session.timeout.ms": bounded("consumer", "session.timeout.ms", 1),
-  "errors.deadletterqueue.copy.record.enable": ignored(BOOLEAN, { defaultText: "false" }),
-  "errors.deadletterqueue.topic.name": ignored(STRING, { defaultText: "" }),
+  "errors.deadletterqueue.copy.record.enable": {
+    type: BOOLEAN,
+    defaultText: "false",
+    doc: "Whether a record in the dead-letter topic has the key and the value of the original record.",
+  },
+  [DEAD_LETTER_TOPIC]: {
+    type: STRING,
+    defaultText: "",
+    doc: "The topic for the records that a share group has rejected, or that have reached its delivery count limit.",
+  },
   "share.assignment.interval.ms": bounded("share", "assignment.interval.ms", 0),
-  "share.assignor.offload.enable": ignored(BOOLEAN),
-  "share.auto.offset.reset": ignored(AUTO_OFFSET_RESET, { defaultText: "latest" }),
-  "share.delivery.count.limit": bounded("share", "delivery.count.limit", 1),
+  "share.assignor.offload.enable": ASSIGNOR_OFFLOAD,
+  "share.auto.offset.reset": {
+    type: AUTO_OFFSET_RESET,
+    defaultText: "latest",
+    doc: "Where a share group starts in a partition for which it has no start offset.",
+  },
+  "share.delivery.count.limit": bounded("share", "delivery.count.limit", 2),
   "share.heartbeat.interval.ms": bounded("share", "heartbeat.interval.ms", 1),
-  "share.isolation.level": ignored(oneOfType(["read_committed", "read_uncommitted"]), {
+  "share.isolation.level": {
+    type: oneOfType(["read_committed", "read_uncommitted"]),
     defaultText: "read_uncommitted",
-  }),
-  "share.partition.max.record.locks": bounded("share", "partition.max.record.locks", 1),
+    doc: "Whether a share group also gets the records of open and aborted transactions.",
+  },
+  "share.partition.max.record.locks": bounded("share", "partition.max.record.locks", 100),
   "share.record.lock.duration.ms": bounded("share", "record.lock.duration.ms", 1000),
-  "share.renew.acknowledge.enable": ignored(BOOLEAN, { defaultText: "true" }),
+  "share.renew.acknowledge.enable": {
+    type: BOOLEAN,
+    defaultText: "true",
+    doc: "Whether the members of a share group may renew their locks on records.",
+  },
   "share.session.timeout.ms": bounded("share", "session.timeout.ms", 1),
   "streams.acceptable.recovery.lag": ignored(longType({ min: 0 })),
   "streams.assignment.interval.ms": bounded("streams", "assignment.interval.ms", 0),
@@ -97,7 +118,8 @@ export function validateGroupConfig(
   const problem =
     validateValues(configs) ??
     validateBounds(configs, brokerText) ??
-    validateSessionTimeouts(configs, brokerText);
+    validateSessionTimeouts(configs, brokerText) ??
+    validateDeadLetterTopic(configs);
   return problem === null ? null : apiError("INVALID_CONFIG", problem);
 }
 
@@ -152,12 +174,18 @@ function validateSessionTimeouts(
   return null;
 }
 
+/** As in Kafka, the other conditions on the topic are checked when a record is written to it. */
+function validateDeadLetterTopic(configs: ConfigImage): string | null {
+  const isReserved = configs.get(DEAD_LETTER_TOPIC)?.trim().startsWith("__") ?? false;
+  return isReserved ? `${DEAD_LETTER_TOPIC}: DLQ topic name must not start with '__'` : null;
+}
+
 function bounded(protocol: string, rest: string, min: number): GroupConfigSpec {
   return {
     type: intType({ min }),
     min: `group.${protocol}.min.${rest}`,
     max: `group.${protocol}.max.${rest}`,
-    doc: protocol === "consumer" ? `Overrides group.consumer.${rest} for this group.` : NO_EFFECT,
+    doc: protocol === "streams" ? NO_EFFECT : `Overrides group.${protocol}.${rest} for this group.`,
   };
 }
 

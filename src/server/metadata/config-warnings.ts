@@ -1,12 +1,18 @@
+import { must } from "../../base/assert.ts";
 import { hasAuthorizer } from "../config/keys-authorizer.ts";
 import type { BrokerConfig, BrokerValues } from "../config/keys.ts";
 import { clusterOverrides, type MetadataImage } from "./image.ts";
 import type { MetadataDelta } from "./image-builder.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
+import {
+  GROUP_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../../protocol/topic-names.ts";
 
 const INTERNAL_TOPICS = [
   [GROUP_METADATA_TOPIC, "offsets.topic.replication.factor"],
   [TRANSACTION_STATE_TOPIC, "transaction.state.log.replication.factor"],
+  [SHARE_GROUP_STATE_TOPIC, "share.coordinator.state.topic.replication.factor"],
 ] as const;
 
 /** Returns the startup warnings for a broker whose config and cluster metadata do not fit together. */
@@ -34,6 +40,15 @@ export function minIsrWarningOf(
   );
 }
 
+/** Returns the remedy for an internal topic that cannot be created, because the cluster has too few brokers. */
+export function tooFewBrokersRemedyOf(topic: string): string {
+  const [, key] = must(
+    INTERNAL_TOPICS.find(([name]) => name === topic),
+    "the topic is internal",
+  );
+  return `Start more brokers, or lower ${key}.`;
+}
+
 /** An internal topic keeps the one replica that it got before a single-node cluster grew. */
 function missingReplicas(image: MetadataImage, config: BrokerValues): readonly string[] {
   return INTERNAL_TOPICS.filter(([name, key]) =>
@@ -41,7 +56,8 @@ function missingReplicas(image: MetadataImage, config: BrokerValues): readonly s
   ).map(
     ([name, key]) =>
       `Topic ${name} has fewer replicas than ${key}=${config[key]}, which applies only when the ` +
-      "topic is created. Add replicas with kafka-reassign-partitions.",
+      "topic is created. Add replicas with kafka-reassign-partitions." +
+      (name === SHARE_GROUP_STATE_TOPIC ? " Then raise the topic's min.insync.replicas." : ""),
   );
 }
 

@@ -9,15 +9,18 @@ export function defaultConfigOf(profile: ClusterProfile, brokerCount: number): C
   const replicationFactor = Math.min(3, brokerCount);
   return {
     "default.replication.factor": replicationFactor,
-    // These three have Kafka's defaults, unless the cluster is too small for them.
+    // These five have Kafka's defaults, unless the cluster is too small for them.
     "offsets.topic.replication.factor": replicationFactor,
     "transaction.state.log.replication.factor": replicationFactor,
     "transaction.state.log.min.isr": safeMinIsrOf(brokerCount),
+    "share.coordinator.state.topic.replication.factor": replicationFactor,
+    "share.coordinator.state.topic.min.isr": safeMinIsrOf(brokerCount),
     ...(profile === "durable" && {
       "min.insync.replicas": safeMinIsrOf(brokerCount),
-      // With Kafka's 50 partitions, a test would wait for its first consumer group or transaction.
+      // With Kafka's 50 partitions, a test would wait for its first group or transaction.
       "offsets.topic.num.partitions": 3,
       "transaction.state.log.num.partitions": 3,
+      "share.coordinator.state.topic.num.partitions": 3,
     }),
   };
 }

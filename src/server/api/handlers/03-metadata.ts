@@ -17,12 +17,7 @@ import {
   offlineReplicas,
 } from "../../metadata/image-queries.ts";
 import type { RecentlyFencedBrokers } from "../../lifecycle/recently-fenced-brokers.ts";
-import {
-  GROUP_METADATA_TOPIC,
-  TRANSACTION_STATE_TOPIC,
-  isInternalTopic,
-  validateTopicName,
-} from "../../../protocol/topic-names.ts";
+import { isInternalTopic, validateTopicName } from "../../../protocol/topic-names.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import {
   type Access,
@@ -81,11 +76,10 @@ export function metadataHandler(
       const query = { apiVersion, access, createsMissing: autoCreation !== null };
       const first = lookUpTopics(metadata.image, request, query);
       const missing = first.flatMap((wanted) => (wanted.kind === "missing" ? wanted.name : []));
-      const creatable = missing.filter(isCreatable);
       const errors =
-        autoCreation === null || creatable.length === 0
+        autoCreation === null || missing.length === 0
           ? null
-          : await autoCreation.create(creatable, access);
+          : await autoCreation.create(missing, access);
       // Read the image again after the wait: it now has the new topics, and may have other changes.
       const { image } = metadata;
       const wanted = errors === null ? first : lookUpTopics(image, request, query);
@@ -180,16 +174,6 @@ function lookUpByName(
   if (createsMissing && !authorizeTopicCreation(access, name)) return denied;
   if (validateTopicName(name) === null) return { kind: "missing", name };
   return { kind: "rejected", name, topicId: ZERO_UUID, error: "INVALID_TOPIC_EXCEPTION" };
-}
-
-/**
- * Whether a topic may be auto-created. Of the internal topics only those that have a coordinator
- * may.
- */
-function isCreatable(name: string): boolean {
-  return (
-    !isInternalTopic(name) || name === GROUP_METADATA_TOPIC || name === TRANSACTION_STATE_TOPIC
-  );
 }
 
 function topicResponse(view: ResponseContext, wanted: TopicLookupResult): Topic {

@@ -163,6 +163,8 @@ describe("resolveConfig", () => {
       ["process.roles", "broker,controller"],
       ["offsets.topic.replication.factor", "1"],
       ["transaction.state.log.replication.factor", "1"],
+      ["share.coordinator.state.topic.replication.factor", "1"],
+      ["share.coordinator.state.topic.min.isr", "1"],
       ["broker.id", "1"],
     ]);
   });
@@ -382,6 +384,24 @@ describe("config validation", () => {
       { "log.cleaner.min.compaction.lag.ms": 2, "log.cleaner.max.compaction.lag.ms": 1 },
       "log.cleaner.min.compaction.lag.ms=2 must not be greater than log.cleaner.max.compaction.lag.ms=1",
     ],
+    [
+      { "group.share.record.lock.duration.ms": 1000 },
+      "group.share.min.record.lock.duration.ms=15000 must not be greater than group.share.record.lock.duration.ms=1000",
+    ],
+    [
+      { "group.share.partition.max.record.locks": 5000 },
+      "must not be greater than group.share.max.partition.max.record.locks=4000",
+    ],
+    [
+      { "group.share.session.timeout.ms": 6000 },
+      "group.share.min.session.timeout.ms=45000 must not",
+    ],
+    [
+      { "group.share.min.session.timeout.ms": 1, "group.share.session.timeout.ms": 5000 },
+      "group.share.heartbeat.interval.ms=5000 must be less than group.share.session.timeout.ms=5000",
+    ],
+    [{ "group.share.max.share.sessions": 100 }, "group.share.max.size=200 must not be greater"],
+    [{ "group.share.assignors": "" }, "must contain exactly one assignor"],
     [{ "log.dirs": "" }, "log.dirs (test:8) is empty. Set it to a data directory"],
     [{ "log.dirs": " , " }, "log.dirs (test:8) is empty"],
     [{ "log.dir": "" }, "log.dir (test:7) is empty"],
@@ -451,6 +471,7 @@ describe("a single-node cluster", () => {
     ],
     ["offsets.topic.replication.factor", 3, "consumer groups will not work"],
     ["transaction.state.log.replication.factor", 3, "transactions will not work"],
+    ["share.coordinator.state.topic.replication.factor", 3, "share groups will not work"],
   ])("keeps %s=%s but warns that it cannot be met", (key, value, consequence) => {
     const notices = noticesOf({ [key]: value });
     expect(notices.map(({ level }) => level)).toEqual(["warn"]);

@@ -502,6 +502,8 @@ describe("the variables of Bitnami's image", () => {
     "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR",
     "KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR",
     "KAFKA_TRANSACTION_STATE_LOG_MIN_ISR",
+    "KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR",
+    "KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR",
     "KAFKA_CLIENT_USERS",
     "/opt/bitnami/kafka/bin",
   ])("get an error that names %s, as the guide does", (step) => {

@@ -15,6 +15,7 @@ const IMAGE = withTopics(
   topic("y", { numPartitions: 1, replicationFactor: 2 }),
   topic("__consumer_offsets", { numPartitions: 50 }),
   topic("__transaction_state"),
+  topic("__share_group_state"),
 );
 
 const grow = (name: string, count: number, ...replicas: number[][]): CreatePartitionsTopic => ({
@@ -89,6 +90,12 @@ describe("CreatePartitions", () => {
       grow("__transaction_state", 60),
       "INVALID_PARTITIONS",
       "The number of partitions for the transaction state topic cannot be changed.",
+    ],
+    [
+      "more partitions for __share_group_state",
+      grow("__share_group_state", 60),
+      "INVALID_PARTITIONS",
+      "The number of partitions for the share group state topic cannot be changed.",
     ],
     ["the same count", grow("x", 3), "INVALID_PARTITIONS", "Topic already has 3 partition(s)."],
     [

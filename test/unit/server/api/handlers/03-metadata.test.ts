@@ -203,15 +203,14 @@ describe("Metadata topic auto-creation", () => {
     expect(outcome(response)).toEqual([["new", "UNKNOWN_TOPIC_OR_PARTITION"]]);
   });
 
-  test("does not create a topic with an invalid name or an unused internal topic", async () => {
+  test("does not create a topic with an invalid name", async () => {
     const { response, ensured } = await send(9, {
-      topics: named("a b", "", "__share_group_state"),
+      topics: named("a b", ""),
     });
     expect(ensured).toEqual([]);
     expect(outcome(response)).toEqual([
       ["a b", "INVALID_TOPIC_EXCEPTION"],
       ["", "INVALID_TOPIC_EXCEPTION"],
-      ["__share_group_state", "UNKNOWN_TOPIC_OR_PARTITION"],
     ]);
   });
 
