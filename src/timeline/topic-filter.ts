@@ -37,7 +37,9 @@ export function filterTopics(
       const earlierIds = new Set<number>();
       for (const event of source.events()) {
         if (event.kind === "produce" && event.timeMs < sinceMs) earlierIds.add(event.requestId);
-        else if (event.kind !== "produce-result" || !earlierIds.delete(event.requestId))
+        else if (event.kind === "share-consumer") {
+          if (event.topics.some((topic) => names.includes(topic))) yield event;
+        } else if (event.kind !== "produce-result" || !earlierIds.delete(event.requestId))
           yield* filterEvent(event, isNamed);
       }
     },

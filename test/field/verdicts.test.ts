@@ -69,7 +69,7 @@ describe.concurrent("the verdict", { timeout: 20 * 60_000 }, () => {
     expect([summary, totals.stored]).toEqual(["passed:", 60]);
   });
 
-  test("is inconclusive for a share consumer, which receives nothing", async () => {
+  test("is inconclusive for a share consumer", async () => {
     expect((await runApp("share_consumer", { faults: ["lost-ack"] })).summary).toMatch(
       /^inconclusive: .*share groups/,
     );

@@ -249,6 +249,9 @@ export class ClientRequest {
 
   #failureOf({ error, topic, partition }: ErrorRule, targets: readonly Target[]): Failure {
     const { api, context } = this.#call;
+    // A part of a share session's request cannot be withheld: the client would take its acknowledgements as accepted.
+    if (api === APIS.shareFetch || api === APIS.shareAcknowledge)
+      return { error, targets: this.#targets, level: "outermost", apiVersion: context.apiVersion };
     const isPerPartition =
       api === APIS.offsetFetch && OFFSET_FETCH_PARTITION_ERRORS.includes(error);
     const isTopLevel =

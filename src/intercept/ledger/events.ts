@@ -13,6 +13,7 @@ export type LedgerEvent =
   | OffsetFetchEvent
   | SubscriptionEvent
   | AssignmentEvent
+  | ShareConsumerEvent
   | InitProducerIdEvent
   | EndTransactionEvent
   | DeleteRecordsEvent
@@ -196,6 +197,16 @@ export interface AssignmentEvent extends EventOrigin {
   /** The generation, or the member epoch (KIP-848). */
   readonly generationId: number;
   readonly partitions: readonly PartitionRef[];
+}
+
+/**
+ * A member of a share group (KIP-932) has subscribed to topics, or opened a share session for them. Its
+ * deliveries and acknowledgements are not recorded.
+ */
+export interface ShareConsumerEvent extends EventOrigin {
+  readonly kind: "share-consumer";
+  readonly group: string;
+  readonly topics: readonly string[];
 }
 
 /** One epoch of a transactional producer. */

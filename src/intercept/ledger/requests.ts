@@ -36,6 +36,7 @@ import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from "../../protocol/messages/68-consumer-group-heartbeat.ts";
+import type { ShareFetchRequest } from "../../protocol/messages/78-share-fetch.ts";
 import {
   type ConsumerProtocolAssignment,
   consumerProtocolAssignment,
@@ -107,6 +108,10 @@ export const DESCRIBERS: ReadonlyMap<Api, Describe<Struct, Struct>> = new Map([
   describer(APIS.joinGroup, describeJoinGroup),
   describer(APIS.syncGroup, describeSyncGroup),
   describer(APIS.consumerGroupHeartbeat, describeConsumerGroupHeartbeat),
+  describer(APIS.shareGroupHeartbeat, ({ groupId, subscribedTopicNames }) =>
+    describeShareConsumer(groupId, subscribedTopicNames ?? []),
+  ),
+  describer(APIS.shareFetch, describeShareFetch),
   describer(APIS.initProducerId, describeInitProducerId),
   describer(APIS.endTxn, describeEndTxn),
   describer(APIS.deleteRecords, describeDeleteRecords),
@@ -311,6 +316,20 @@ function describeConsumerGroupHeartbeat(
       ),
     };
   };
+}
+
+/** A member may have joined before the ledger began, but its share session is no older than its connection. */
+function describeShareFetch(
+  request: ShareFetchRequest,
+  { topics }: RequestLookups,
+): Finish<unknown> {
+  const opened = request.shareSessionEpoch === 0 ? request.topics : [];
+  const names = opened.flatMap(({ topicId }) => topics.topicById(topicId)?.name ?? []);
+  return describeShareConsumer(request.groupId ?? "", names);
+}
+
+function describeShareConsumer(group: string, topics: readonly string[]): Finish<unknown> {
+  return () => (topics.length === 0 ? null : { kind: "share-consumer", group, topics });
 }
 
 function describeInitProducerId(request: InitProducerIdRequest): Finish<InitProducerIdResponse> {

@@ -28,16 +28,15 @@ const NO_EFFECT = "No effect: streams groups are not implemented yet.";
 const ASSIGNOR_OFFLOAD = { type: BOOLEAN, doc: "No effect: assignors run inline." };
 const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
 
-/** Matches the by_duration form of share.auto.offset.reset, in the syntax of java.time.Duration. */
-const DURATION = /^by_duration:P(?!$)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?$/i;
+/** The syntax of java.time.Duration, without signs. Unlike Temporal's, it has no unit above days, and only seconds have a fraction. */
+const DURATION = /^P(\d+D)?(T(\d+H)?(\d+M)?(\d+([.,]\d+)?S)?)?$/i;
 
 const AUTO_OFFSET_RESET: ConfigType<string> = {
   ...STRING,
   allowed: "earliest, latest or by_duration:PnDTnHnMn.nS",
   parse: (name, text) => {
     const value = text.trim();
-    const isDuration = value.startsWith("by_duration:") && DURATION.test(value);
-    if (value === "earliest" || value === "latest" || isDuration) return value;
+    if (value === "earliest" || value === "latest" || isByDuration(value)) return value;
     throw invalid(
       name,
       text,
@@ -178,6 +177,17 @@ function validateSessionTimeouts(
 function validateDeadLetterTopic(configs: ConfigImage): string | null {
   const isReserved = configs.get(DEAD_LETTER_TOPIC)?.trim().startsWith("__") ?? false;
   return isReserved ? `${DEAD_LETTER_TOPIC}: DLQ topic name must not start with '__'` : null;
+}
+
+function isByDuration(value: string): boolean {
+  const [, duration = ""] = /^by_duration:(.*)$/.exec(value) ?? [];
+  try {
+    Temporal.Duration.from(duration);
+  } catch (error) {
+    if (error instanceof RangeError) return false;
+    throw error;
+  }
+  return DURATION.test(duration);
 }
 
 function bounded(protocol: string, rest: string, min: number): GroupConfigSpec {

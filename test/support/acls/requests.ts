@@ -32,6 +32,7 @@ export const TRANSACTIONAL_BATCH = buildBatch({
 
 const unknownIdOf = (name: string): Uuid => uuidFromBytes(Buffer.alloc(16, name));
 const TRANSACT = "Write TransactionalId";
+const SHARE_MEMBER = { groupId: "orders", memberId: unknownIdOf("member") };
 const setting = (name: string, value: string) => [{ name, value, configOperation: 0 }];
 const TOPIC_CONFIG = { resourceType: 2, configs: setting("segment.ms", "9999999") };
 const GROUP_CONFIG = { resourceType: 32, configs: setting("consumer.session.timeout.ms", "50000") };
@@ -144,6 +145,13 @@ export const USAGES: readonly Usage[] = [
   listing("topics", usage("describeTopicPartitions", ["Describe Topic"], { topics: [] })),
   usage("addRaftVoter", ["Alter Cluster"], { name: "CONTROLLER", host: "127.0.0.1", port: 1 }),
   usage("removeRaftVoter", ["Alter Cluster"]),
+  usage("shareGroupHeartbeat", ["Read Group", "Describe Topic"]),
+  usage("shareGroupDescribe", ["Describe Group"]),
+  usage("shareFetch", ["Read Group", "Read Topic"], SHARE_MEMBER),
+  usage("shareAcknowledge", ["Read Group"], { ...SHARE_MEMBER, shareSessionEpoch: 1 }),
+  usage("describeShareGroupOffsets", ["Describe Group", "Describe Topic"]),
+  usage("alterShareGroupOffsets", ["Read Group", "Read Topic"]),
+  usage("deleteShareGroupOffsets", ["Delete Group", "Read Topic"]),
 ];
 
 const COMMON_VALUES: Struct = {

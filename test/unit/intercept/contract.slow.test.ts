@@ -374,6 +374,35 @@ function ledgerTests(): void {
     expect([end?.isAcknowledged, end?.effectMs !== undefined]).toEqual([false, hasEffect]);
   });
 
+  test("records a share consumer's subscription and its new share session", async () => {
+    const { topic, client } = await newTopic();
+    const metadata = {
+      topics: [{ name: topic, topicId: ZERO_UUID }],
+      includeTopicAuthorizedOperations: false,
+    };
+    const { topicId } = (await client.request(APIS.metadata, 12, metadata)).topics[0]!;
+    const member = { groupId: "workers", memberId: "AAAAAAAAAAAAAAAAAAAAAg" };
+    await client.request(APIS.shareGroupHeartbeat, 1, {
+      ...member,
+      memberEpoch: 0,
+      subscribedTopicNames: [topic],
+    });
+    for (const shareSessionEpoch of [0, 1]) {
+      await client.request(APIS.shareFetch, 1, {
+        ...member,
+        shareSessionEpoch,
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxRecords: 1,
+        batchSize: 1,
+        topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
+        forgottenTopicsData: [],
+      });
+    }
+    const event = { group: "workers", topics: [topic] };
+    expect(ledger.eventsOf("share-consumer")).toMatchObject([event, event]);
+  });
+
   test("records how a client introduces itself", async () => {
     await withAdmin((admin) => admin.listTopics());
     expect(ledger.eventsOf("api-versions").at(-1)).toMatchObject({

@@ -5,6 +5,7 @@ import type {
   DeleteRecordsEvent,
   LedgerEvent,
   OffsetFetchEvent,
+  ShareConsumerEvent,
   UnsafeTopic,
   UnsafeTopicsEvent,
 } from "../../../intercept/ledger/events.ts";
@@ -47,6 +48,8 @@ export class Evidence {
   readonly lostAborts: readonly LostAbort[];
   /** The topics that a client has made unsafe. What the user has chosen in the console, or a feed has copied, is not among them. */
   readonly unsafeTopics: (UnsafeTopic & { readonly timeMs: number })[] = [];
+  /** The share groups that have a consumer. No check knows what they received or acknowledged. */
+  readonly shareGroups = new Set<string>();
   /** The client ids that produced, fetched or committed. */
   readonly clientIds = new Set<string>();
   /**
@@ -183,7 +186,7 @@ export class Evidence {
         this.transactions.read(event);
         break;
       default:
-        this.#readAdministration(event);
+        this.#readOther(event);
     }
   }
 
@@ -192,8 +195,9 @@ export class Evidence {
     if (this.cluster.isSampled) this.consumers.readOffsetFetch(event);
   }
 
-  #readAdministration(event: DeleteRecordsEvent | UnsafeTopicsEvent): void {
-    if (event.kind === "delete-records")
+  #readOther(event: ShareConsumerEvent | DeleteRecordsEvent | UnsafeTopicsEvent): void {
+    if (event.kind === "share-consumer") this.shareGroups.add(event.group);
+    else if (event.kind === "delete-records")
       for (const each of event.partitions) this.logs.of(each)?.noteDeletion(each.offset);
     else if (![CONSOLE_CLIENT_ID, FEED_CLIENT_ID].includes(event.clientId))
       this.unsafeTopics.push(...event.topics.map((each) => ({ ...each, timeMs: event.timeMs })));

@@ -23,6 +23,7 @@ export type CodedDoubt =
       "loss-removed": { topic: string; partition: number; offset: number };
       /** `fault` describes a fault that can have lost acknowledged records of the topic before it was deleted. */
       "deleted-after-fault": { topic: string; fault: string };
+      "share-consumer": { groups: readonly string[] };
       "ended-by-known": object;
       "incomplete-evidence": { problem: string };
       /** `mayRetry` is whether their producers were still running at the audit. */

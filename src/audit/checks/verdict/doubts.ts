@@ -40,6 +40,13 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
   return [...kinds];
 }
 
+/** Returns a doubt if a share consumer was seen, because no check covers its deliveries. */
+export function doubtShareGroups({ shareGroups }: Evidence): CodedDoubt[] {
+  return shareGroups.size === 0
+    ? []
+    : [{ code: "share-consumer", groups: [...shareGroups].sort() }];
+}
+
 /** Returns the doubts: the gaps in the evidence that prevent a pass even if no finding is an error. */
 export function findDoubts(
   evidence: Evidence,

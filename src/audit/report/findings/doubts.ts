@@ -86,6 +86,11 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     remedy:
       "Check the topic names and the errors of the producers, and audit before you delete the topics.",
   }),
+  "share-consumer": ({ groups }) => ({
+    reason: `A share consumer reads as ${formatList(groups.map((group) => `group ${JSON.stringify(group)}`))}, and the audit cannot check share groups (KIP-932). They may have lost records.`,
+    remedy:
+      "Check in your own test that each record was processed. To audit only the topics that no share group reads, use the option topics or holdfast audit --topic.",
+  }),
   "loss-removed": ({ topic, partition, offset }) => ({
     reason: `Partition ${topic}-${partition} acknowledged two writes at offset ${offset}, so it lost one. Retention or DeleteRecords has since removed the evidence.`,
     remedy:

@@ -16,6 +16,8 @@ export const BROKER_LISTS: ReadonlyMap<Api, BrokerList> = new Map<Api, BrokerLis
   [APIS.metadata, { list: "brokers", id: "nodeId" }],
   [APIS.findCoordinator, { list: "coordinators", id: "nodeId" }],
   [APIS.describeCluster, { list: "brokers", id: "brokerId" }],
+  [APIS.shareFetch, { list: "nodeEndpoints", id: "nodeId" }],
+  [APIS.shareAcknowledge, { list: "nodeEndpoints", id: "nodeId" }],
 ]);
 
 /** Lists the brokers whose addresses a response has. */

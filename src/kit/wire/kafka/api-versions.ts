@@ -7,7 +7,7 @@ export const UNSUPPORTED_VERSION = errorCode("UNSUPPORTED_VERSION");
 
 /**
  * Returns the API of a request that the proxy relays. It relays only what it has a schema for: anything
- * else could name a broker, or move records past the ledger, as share groups and streams groups would.
+ * else could name a broker, or move records past the ledger, as streams groups would.
  */
 export function relayedApi(apiKey: number, apiVersion: number): Api | undefined {
   const api = apiByKey(apiKey);

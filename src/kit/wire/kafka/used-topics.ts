@@ -17,6 +17,7 @@ const IN_REQUEST = new Map<Api, Lister>([
   inRequest(APIS.offsetCommit, ({ topics }) => topics),
   inRequest(APIS.txnOffsetCommit, ({ topics }) => topics),
   inRequest(APIS.deleteRecords, ({ topics }) => topics),
+  inRequest(APIS.shareFetch, ({ topics }) => topics),
 ]);
 
 const IN_RESPONSE = new Map<Api, Lister>([

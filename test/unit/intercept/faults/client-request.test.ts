@@ -73,7 +73,6 @@ const EXPECTED: Readonly<Record<string, readonly [names: string, errorPath: stri
   DescribeTopicPartitions: ["topic", "topics"],
   AddRaftVoter: ["", ""],
   RemoveRaftVoter: ["", ""],
-  // Not served yet.
   AddPartitionsToTxn: ["topic partition transactionalId", ""],
   AddOffsetsToTxn: ["group transactionalId", ""],
   EndTxn: ["transactionalId", ""],
@@ -83,6 +82,13 @@ const EXPECTED: Readonly<Record<string, readonly [names: string, errorPath: stri
   ListTransactions: ["", ""],
   ConsumerGroupHeartbeat: ["topic partition group", ""],
   ConsumerGroupDescribe: ["group", "groups"],
+  ShareGroupHeartbeat: ["group", ""],
+  ShareGroupDescribe: ["group", "groups"],
+  ShareFetch: ["topic partition group", ""],
+  ShareAcknowledge: ["topic partition group", ""],
+  DescribeShareGroupOffsets: ["topic partition group", "groups"],
+  AlterShareGroupOffsets: ["topic partition group", ""],
+  DeleteShareGroupOffsets: ["topic group", ""],
 };
 
 /** Builds a struct with one element in every array, "x" in every string and 7 in most numbers. */
@@ -196,6 +202,25 @@ describe("every API", () => {
 });
 
 describe("error responses", () => {
+  test.each([APIS.shareFetch, APIS.shareAcknowledge])(
+    "an error for one partition fails a whole $name request, with its acknowledgements",
+    async (api: Api) => {
+      const partitions = [0, 1].map((partitionIndex) => ({
+        partitionIndex,
+        acknowledgementBatches: [],
+      }));
+      const body = {
+        ...sampleOf(api.request.fields, 2),
+        topics: [{ topicId: TOPIC_ID, partitions }],
+      };
+      const { fail } = setUp(api, 2, body, () => expect.unreachable("the handler has run"));
+      expect(await fail({ topic: "x", partition: 1 })).toMatchObject({
+        errorCode: CODE,
+        responses: [],
+      });
+    },
+  );
+
   const produce = {
     acks: -1,
     timeoutMs: 1,

@@ -211,13 +211,13 @@ describe("versions and bytes", () => {
       minVersion,
       maxVersion,
     });
-    const shareFetch = range(78, 1, 2);
+    const streamsGroupHeartbeat = range(88, 0, 0);
     const apiKeys = [
       range(0, 0, 99),
       range(1, 0, 99),
       range(3, 2, 5),
       range(2, 98, 99),
-      shareFetch,
+      streamsGroupHeartbeat,
     ];
     broker.on(APIS.apiVersions, ({ respond }) => respond({ errorCode: 0, apiKeys }));
     expect((await (await connect()).request(APIS.apiVersions, 3, {})).apiKeys).toEqual([
@@ -292,7 +292,7 @@ describe("closing", () => {
     ["an oversized frame", sizePrefix(MAX_REQUEST_BYTES + 1)],
     ["an empty frame", sizePrefix(0)],
     ["a truncated request", frameOf(truncated)],
-    ["a ShareFetch request", frameOf(Buffer.from("004e000100000000ffff00", "hex"))],
+    ["a StreamsGroupHeartbeat request", frameOf(Buffer.from("0058000000000000ffff00", "hex"))],
   ])("%s from a client closes only its connection", async (_what, bytes) => {
     const { logger, connect } = await setUp();
     const client = await connect();
