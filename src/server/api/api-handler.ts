@@ -28,6 +28,7 @@ export interface RequestContext extends CallContext {
   /** The identity that the client has authenticated as. */
   readonly principal: Principal;
   readonly sasl: ConnectionInfo["sasl"];
+  readonly onDisconnect: ConnectionInfo["onDisconnect"];
   /** Counts the request against its client's quotas, if it has any. */
   readonly meter?: RequestMeter | undefined;
 }

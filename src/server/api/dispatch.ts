@@ -154,6 +154,7 @@ export class Dispatcher {
       principal: connection.principal,
       sasl: connection.sasl,
       meter: this.#quotas?.meter(header, frame.length, connection),
+      onDisconnect: (callback) => connection.onDisconnect(callback),
       onClose: (callback) => hooks.onClose(callback),
       onSending: (callback) => hooks.onSending(callback),
       onSent: (callback) => hooks.onSent(callback),

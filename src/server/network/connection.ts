@@ -49,6 +49,8 @@ export interface ConnectionInfo {
   readonly sasl: SaslSession | null;
   /** Reads and starts no further request for `durationMs`. Those in flight still get responses. */
   mute(durationMs: number): void;
+  /** Runs `callback` once when the connection has closed, or immediately if it already has. */
+  onDisconnect(callback: () => void): void;
 }
 
 /** Callbacks through which a request handler follows the life cycle of its request. */
@@ -187,6 +189,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #isStarting = false;
   /** Whether the queued requests are deferred to the next event loop tick. */
   #isYielding = false;
+  readonly #disconnectCallbacks: (() => void)[] = [];
 
   constructor(dependencies: ClientConnectionDependencies, options: ClientConnectionOptions) {
     this.#dependencies = dependencies;
@@ -238,6 +241,11 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     });
     this.#muted = { untilMs, timer };
     this.#pause();
+  }
+
+  onDisconnect(callback: () => void): void {
+    if (this.#state === "closed") callback();
+    else this.#disconnectCallbacks.push(callback);
   }
 
   /**
@@ -565,6 +573,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#trackPartialFrame(0);
     this.#cancelInFlight();
     for (const request of this.#inFlight.splice(0)) if (request.outcome !== null) request.sent();
+    for (const callback of this.#disconnectCallbacks.splice(0)) callback();
     this.#dependencies.onClosed();
   }
 

@@ -12,7 +12,7 @@ import type { ReadScope } from "../../../replica/partition/readable-partition.ts
 import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
 import type { FetchSessions } from "../../../replica/fetch/sessions.ts";
 import type { ConsumerLocation, ReplicaSelector } from "../read-replicas.ts";
-import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
+import { LEADERSHIP_ERRORS, LeaderHints, type LeaderLookup } from "./leader-hints.ts";
 import type { Access } from "../../security/acl/access.ts";
 
 // Fetch, versions 4-18.
@@ -37,12 +37,6 @@ const FIRST_VERSION_WITH_RACKS = 11;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 const FIRST_VERSION_WITH_REPLICA_STATE = 15;
 const FIRST_VERSION_WITH_LEADERS = 16;
-
-/** Errors that the client resolves by going to the partition's current leader. */
-const LEADERSHIP_ERRORS: ReadonlySet<number> = new Set([
-  errorCode("NOT_LEADER_OR_FOLLOWER"),
-  errorCode("FENCED_LEADER_EPOCH"),
-]);
 
 export interface FetchDependencies {
   readonly replicas: ReplicaManager;

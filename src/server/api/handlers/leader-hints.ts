@@ -12,8 +12,14 @@ export type LeaderLookup = (
 
 const NOT_LEADER = errorCode("NOT_LEADER_OR_FOLLOWER");
 
+/** Errors that the client resolves by going to the partition's current leader. */
+export const LEADERSHIP_ERRORS: ReadonlySet<number> = new Set([
+  errorCode("NOT_LEADER_OR_FOLLOWER"),
+  errorCode("FENCED_LEADER_EPOCH"),
+]);
+
 /**
- * Adds the current leader to the errors in one Produce or Fetch response, which saves the client a
+ * Adds the current leader to the errors in one Produce, Fetch or share response, which saves the client a
  * Metadata request (KIP-951).
  */
 export class LeaderHints {
