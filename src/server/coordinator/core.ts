@@ -72,6 +72,8 @@ export interface HandleContext {
   readonly nowMs: number;
   /** Identifies the waiting request in `replies`. Null if no request is waiting, as for a timer. */
   readonly ticket: number | null;
+  /** The log end offset, and so the base offset of the batch that the command's records will be in. */
+  readonly batchOffset: number;
 }
 
 /** The shard that produced an effect, for as long as it keeps the state that the effect came from. */
@@ -107,8 +109,11 @@ export interface CoordinatorCore<State, Command, Rec, Effect = never> {
     command: Command,
     context: HandleContext,
   ): CoordinatorResult<Command, Rec, Effect>;
-  /** Applies a record of the log. `producerId` is null unless the record is part of a transaction. */
-  replay(state: State, record: Rec, producerId: number | null): void;
+  /**
+   * Applies a record of the log. `producerId` is null unless the record is part of a transaction.
+   * `batchOffset` is the base offset of the record's batch.
+   */
+  replay(state: State, record: Rec, producerId: number | null, batchOffset: number): void;
   /** Applies a transaction marker of the log. Only a core that writes in transactions needs it. */
   replayMarker?(state: State, producerId: number, isCommit: boolean): void;
   /** Called after the whole log has been replayed. Returns timers and effects, but no records. */

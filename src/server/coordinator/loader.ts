@@ -43,7 +43,7 @@ export interface LoadTarget {
   /** Called once, before the first record at or above the high watermark is replayed. */
   readonly onUncommitted: () => void;
   /** Replays one record, with its producer if it is transactional. Returns false for an unknown type. */
-  readonly replay: (record: KeyValue, producerId: number | null) => boolean;
+  readonly replay: (record: KeyValue, producerId: number | null, batchOffset: number) => boolean;
   readonly replayMarker: (producerId: number, isCommit: boolean) => void;
 }
 
@@ -143,9 +143,10 @@ class BatchReplayer {
     }
     const producerId = isTransactional(bytes, position) ? batchProducerId(bytes, position) : null;
     const records = await readBatchRecords(bytes, position, offload, MAX_DECOMPRESSED_BYTES);
+    const batchOffset = batchBaseOffset(bytes, position);
     for (const { key, value } of records) {
       this.count += 1;
-      if (key === null || !this.#target.replay({ key, value }, producerId)) {
+      if (key === null || !this.#target.replay({ key, value }, producerId, batchOffset)) {
         logger.warn(
           { nextOffset: batchNextOffset(bytes, position) },
           "Skipped a record of unknown type while loading the coordinator",
