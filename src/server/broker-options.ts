@@ -22,8 +22,10 @@ import { type PeerOptions, peerOptionsOf } from "./config/peer-options.ts";
 import { TopicConfigs } from "./metadata/topic-configs.ts";
 import type { ConnectionLimits } from "./network/connection-limits.ts";
 import type { ListenersOptions } from "./network/listeners.ts";
+import type { ShareCoordinatorOptions } from "./share/state/coordinator.ts";
 import type { TransactionCoordinatorOptions } from "./transaction/coordinator.ts";
 import { parseBootstrapCredentials } from "./config/scram.ts";
+import { shareGroupConfigOf } from "./config/share-group-config.ts";
 import { switchesOf } from "./config/switches.ts";
 
 // Translates Kafka config keys into the options of each component. Options that can change at run
@@ -80,6 +82,11 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
 export function groupOptionsOf(config: BrokerConfig): GroupCoordinatorOptions {
   return {
     consumer: consumerProtocolOptionsOf(config),
+    share: {
+      maxSize: config["group.share.max.size"],
+      initializeRetryIntervalMs: config["group.share.initialize.retry.interval.ms"],
+      configOf: (overrides: ReadonlyMap<string, string>) => shareGroupConfigOf(config, overrides),
+    },
     minSessionTimeoutMs: config["group.min.session.timeout.ms"],
     maxSessionTimeoutMs: config["group.max.session.timeout.ms"],
     maxSize: config["group.max.size"],
@@ -111,6 +118,22 @@ export function transactionOptionsOf(config: BrokerConfig): TransactionCoordinat
     },
     compression: "none",
     writeTimeoutMs: TRANSACTION_WRITE_TIMEOUT_MS,
+  };
+}
+
+export function shareCoordinatorOptionsOf(config: BrokerConfig): ShareCoordinatorOptions {
+  return {
+    updatesPerSnapshot: config["share.coordinator.snapshot.update.records.per.snapshot"],
+    coldSnapshotIntervalMs: config["share.coordinator.cold.partition.snapshot.interval.ms"],
+    pruneIntervalMs: config["share.coordinator.state.topic.prune.interval.ms"],
+    get maxBatchBytes() {
+      return config["message.max.bytes"];
+    },
+    compression: must(
+      COMPRESSION_TYPES[config["share.coordinator.state.topic.compression.codec"]],
+      "share.coordinator.state.topic.compression.codec must have been validated",
+    ),
+    writeTimeoutMs: config["share.coordinator.write.timeout.ms"],
   };
 }
 
@@ -250,6 +273,10 @@ function metadataOptionsOf(
       transactionReplicationFactor: config["transaction.state.log.replication.factor"],
       transactionSegmentBytes: config["transaction.state.log.segment.bytes"],
       transactionMinIsr: config["transaction.state.log.min.isr"],
+      sharePartitions: config["share.coordinator.state.topic.num.partitions"],
+      shareReplicationFactor: config["share.coordinator.state.topic.replication.factor"],
+      shareSegmentBytes: config["share.coordinator.state.topic.segment.bytes"],
+      shareMinIsr: config["share.coordinator.state.topic.min.isr"],
     },
     bootstrapTransactionVersion: config["holdfast.bootstrap.transaction.version"],
   };

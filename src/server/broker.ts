@@ -26,7 +26,11 @@ import { SECURITY_PROTOCOLS } from "./config/listeners.ts";
 import { overriddenConfigNotice } from "./config/notices.ts";
 import { GroupCoordinator } from "./group/coordinator.ts";
 import { metadataFeedOf } from "./ledger-feed.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../protocol/topic-names.ts";
+import {
+  GROUP_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../protocol/topic-names.ts";
 import { Dispatcher } from "./api/dispatch.ts";
 import { FaultInjector } from "../intercept/faults/injector.ts";
 import type { RequestFaultHost } from "../intercept/faults/rules.ts";
@@ -40,6 +44,7 @@ import { brokerOverrides, clusterOverrides, type MetadataImage } from "./metadat
 import { endPointNameOf, PEER_ENDPOINT } from "./metadata/image-queries.ts";
 import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
+import { type NodeShares, openNodeShares } from "./node-shares.ts";
 import { type NodeTransactions, openNodeTransactions } from "./node-transactions.ts";
 import { peerOptionsOf } from "./config/peer-options.ts";
 import { NodeReplication } from "./peers/replication.ts";
@@ -316,7 +321,7 @@ class NodeBroker implements Broker {
   }
 
   async #open(): Promise<void> {
-    const { clock, logger, offload, random } = this.#ports;
+    const { clock, logger } = this.#ports;
     this.#listeners.tls = await openTls(this.#live.layers.config, logger);
     const timers = new TimerQueue(clock);
     this.#onClose(() => timers.close());
@@ -339,18 +344,18 @@ class NodeBroker implements Broker {
     const replicas = (this.#replicas = this.#openReplicas(logs, node));
     this.#host.testHooks?.watchReplicas?.(replicas);
     this.#onClose(() => this.#listeners.drained(DRAIN_TIMEOUT_MS));
-    const coordinator = new GroupCoordinator(
+    const shares = openNodeShares(
       {
-        clock,
-        random: random.fork("groups"),
-        logger,
-        offload,
-        partitionCount: () => partitionCountOf(metadata.image, GROUP_METADATA_TOPIC),
-        image: () => metadata.image,
+        ...node,
+        replicas,
+        ports: this.#ports,
+        timers,
+        topicConfigs: this.#topicConfigs,
+        onClose: (close) => this.#onClose(close),
       },
-      groupOptionsOf(this.#config),
+      this.#config,
     );
-    this.#onClose(() => coordinator.close());
+    const coordinator = this.#openGroups(metadata, shares);
     const moves = new ReplicaMoves({
       replicas,
       logs,
@@ -363,7 +368,10 @@ class NodeBroker implements Broker {
 
     await this.#listeners.bindFreePorts();
     this.#onClose(() => this.#listeners.stop());
-    const parts = this.#openTransactions({ ...node, logs, replicas, coordinator }, timers);
+    const parts = this.#openTransactions(
+      { ...node, ...shares, logs, replicas, coordinator },
+      timers,
+    );
     await this.#register(parts, timers);
     await moves.resume();
     await this.#serve(parts, moves);
@@ -384,6 +392,22 @@ class NodeBroker implements Broker {
       },
       saslListenersOf(this.#config),
     );
+  }
+
+  #openGroups(metadata: MetadataManager, { sharePersister }: NodeShares): GroupCoordinator {
+    const { clock, logger, offload, random } = this.#ports;
+    const dependencies = {
+      clock,
+      random: random.fork("groups"),
+      logger,
+      offload,
+      partitionCount: () => partitionCountOf(metadata.image, GROUP_METADATA_TOPIC),
+      image: () => metadata.image,
+      sharePersister,
+    };
+    const coordinator = new GroupCoordinator(dependencies, groupOptionsOf(this.#config));
+    this.#onClose(() => coordinator.close());
+    return coordinator;
   }
 
   #openTransactions(parts: Omit<Parts, keyof NodeTransactions>, timers: TimerQueue): Parts {
@@ -700,7 +724,7 @@ class NodeBroker implements Broker {
   }
 
   #createPublisher(
-    { lifecycle, replicas, coordinator, transactions }: Parts,
+    { lifecycle, replicas, coordinator, transactions, shareCoordinator }: Parts,
     timers: TimerQueue,
   ): BrokerMetadataPublisher<LeaderPartition> {
     const { clock, logger } = this.#ports;
@@ -715,6 +739,7 @@ class NodeBroker implements Broker {
         coordinators: new Map([
           [GROUP_METADATA_TOPIC, coordinatorLeadershipListener(coordinator)],
           [TRANSACTION_STATE_TOPIC, coordinatorLeadershipListener(transactions)],
+          [SHARE_GROUP_STATE_TOPIC, coordinatorLeadershipListener(shareCoordinator)],
         ]),
         onLeading: (partition) => epochRaiser.check(partition),
         topicConfigs: this.#topicConfigs,
@@ -744,7 +769,7 @@ class NodeBroker implements Broker {
   }
 }
 
-interface Parts extends NodeMetadata, NodeTransactions {
+interface Parts extends NodeMetadata, NodeShares, NodeTransactions {
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly coordinator: GroupCoordinator;

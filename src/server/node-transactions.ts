@@ -8,7 +8,8 @@ import type { GroupCoordinator } from "./group/coordinator.ts";
 import { ProducerIdManager } from "./lifecycle/producer-id-manager.ts";
 import type { MetadataImage } from "./metadata/image.ts";
 import type { NodeMetadata } from "./node-metadata.ts";
-import { openTransactionPeers } from "./peers/transaction-peers.ts";
+import { openCallPeers } from "./peers/call-peers.ts";
+import { TRANSACTION_CALLS } from "./peers/transaction-calls.ts";
 import type { TransactionPeer } from "./transaction/contract.ts";
 import { TransactionCoordinator } from "./transaction/coordinator.ts";
 import { markerWriter } from "./transaction/marker-writer.ts";
@@ -57,7 +58,11 @@ export function openNodeTransactions(
       transactions.addPartitionsToTxn(request, 5, UNRESTRICTED, new Set(topicIds)),
   };
   const nodeId = config["node.id"];
-  const { peerOf, close } = openTransactionPeers({ nodeId, peers, clock, timers, image, local });
+  const { peerOf, close } = openCallPeers(
+    { nodeId, peers, clock, timers, image },
+    TRANSACTION_CALLS,
+    local,
+  );
   onClose(close);
   const transactions = new TransactionCoordinator(
     { clock, logger, offload, metadata, peers: peerOf, nextProducerId: () => producerIds.next() },

@@ -28,6 +28,7 @@ import {
   CREATE_TOPICS,
 } from "../controller/commands.ts";
 import type { CreatableTopic, CreateTopicsDefaults } from "../controller/create-topics.ts";
+import { tooFewBrokersRemedyOf } from "../metadata/config-warnings.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { imageRecords } from "../controller/image-records.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
@@ -35,7 +36,11 @@ import { MetadataLoader } from "./metadata-loader.ts";
 import type { MetadataPublisher } from "./publisher.ts";
 import { logStateChanges } from "./state-change-log.ts";
 import { removeStrays, type StoredPartitions } from "./strays.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
+import {
+  GROUP_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../../protocol/topic-names.ts";
 import { type Access, UNRESTRICTED } from "../security/acl/access.ts";
 
 export interface MetadataManagerDependencies {
@@ -359,9 +364,11 @@ export class MetadataManager {
     const error = errors.get(name);
     // Brokers race to create the topic when the first consumers connect to several of them.
     if (error === undefined || error.name === "TOPIC_ALREADY_EXISTS") return;
+    const remedy =
+      error.name === "INVALID_REPLICATION_FACTOR" ? ` ${tooFewBrokersRemedyOf(name)}` : "";
     this.#logger.warn(
       { topic: name, error: error.name },
-      `Failed to create an internal topic: ${error.message}`,
+      `Failed to create the internal topic ${name}: ${error.message}${remedy}`,
     );
     throw new KafkaError(error.name, error.message);
   }
@@ -465,6 +472,10 @@ export interface AutoCreationOptions {
   readonly transactionReplicationFactor: number;
   readonly transactionSegmentBytes: number;
   readonly transactionMinIsr: number;
+  readonly sharePartitions: number;
+  readonly shareReplicationFactor: number;
+  readonly shareSegmentBytes: number;
+  readonly shareMinIsr: number;
 }
 
 /**
@@ -497,6 +508,16 @@ function newTopic(name: string, options: AutoCreationOptions): CreatableTopic {
         "segment.bytes": String(options.transactionSegmentBytes),
         "min.insync.replicas": String(options.transactionMinIsr),
         "unclean.leader.election.enable": "false",
+      });
+    case SHARE_GROUP_STATE_TOPIC:
+      return topic(options.sharePartitions, options.shareReplicationFactor, {
+        "cleanup.policy": "delete",
+        "compression.type": "producer",
+        "segment.bytes": String(options.shareSegmentBytes),
+        "min.insync.replicas": String(options.shareMinIsr),
+        "retention.ms": "-1",
+        // Kafka leaves this to log.retention.bytes, which can delete the only snapshot of a state.
+        "retention.bytes": "-1",
       });
     default:
       return topic(options.numPartitions, options.replicationFactor, {});

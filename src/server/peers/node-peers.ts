@@ -48,6 +48,7 @@ import { type ActiveBroker, peerEndPointOf } from "../metadata/image-queries.ts"
 import { REPLICATION_SERVICE } from "../../replica/stream/replication-codec.ts";
 import { ControlClient } from "./control-client.ts";
 import { CONTROL_SERVICE } from "./control-codec.ts";
+import { SHARES_SERVICE } from "./share-calls.ts";
 import { TRANSACTIONS_SERVICE } from "./transaction-calls.ts";
 import { unaryService } from "../../rpc/unary-service.ts";
 import { ControlServer } from "./control-server.ts";
@@ -120,7 +121,7 @@ const STARTING = { kind: "rejected", message: "The node is starting" } as const;
 
 /**
  * All gRPC traffic between this node and the rest of the cluster, served on one port: Raft,
- * controller requests, replication, log repair and transactions.
+ * controller requests, replication, log repair, transactions and share groups.
  */
 export class NodePeers {
   readonly transport: PeerTransport;
@@ -136,7 +137,8 @@ export class NodePeers {
   readonly #configuredAddresses: ReadonlyMap<number, RpcAddress>;
   readonly #listeners: Listener[] = [];
   #replication: RpcService | null = null;
-  #transactions: RpcService | null = null;
+  /** The services that carry calls between brokers, by gRPC method. */
+  readonly #callServices = new Map<string, RpcService>();
   #logEnds: LogEndsSource | null = null;
   #missing: MissingBatchesSource | null = null;
   #highWatermarkOf: (partition: TopicIdPartition) => number | null = () => null;
@@ -249,7 +251,10 @@ export class NodePeers {
       [CONTROL_SERVICE, this.#server.service],
       [INDIRECT_PROBE_SERVICE, this.#server.probeService],
       [REPLICATION_SERVICE, (opening) => this.#replication?.(opening) ?? STARTING],
-      [TRANSACTIONS_SERVICE, (opening) => this.#transactions?.(opening) ?? STARTING],
+      ...[TRANSACTIONS_SERVICE, SHARES_SERVICE].map((method): [string, RpcService] => [
+        method,
+        (opening) => this.#callServices.get(method)?.(opening) ?? STARTING,
+      ]),
       [
         LOG_ENDS_SERVICE,
         unaryService(this.hello, (request) =>
@@ -279,9 +284,9 @@ export class NodePeers {
     this.#replication = service;
   }
 
-  /** Starts accepting the transaction requests of other brokers. */
-  serveTransactions(service: RpcService): void {
-    this.#transactions = service;
+  /** Starts accepting the calls of other brokers to one service. */
+  serveCalls(method: string, service: RpcService): void {
+    this.#callServices.set(method, service);
   }
 
   /** Starts responding to the controller's requests for log end offsets. */

@@ -1,45 +1,36 @@
-import type { Clock } from "../../base/clock.ts";
-import type { RpcStream } from "../../base/rpc.ts";
-import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
-import { ProtobufError } from "../../rpc/protobuf.ts";
-import { type TransactionCall, TransactionCalls } from "./transactions.generated.ts";
+import { uuidToBytes } from "../../base/ids.ts";
+import { APIS } from "../../protocol/apis.ts";
+import { uuidField } from "../../rpc/protobuf.ts";
+import type { TransactionPeer } from "../transaction/contract.ts";
+import { MARKER_TIMEOUT_MS } from "../transaction/marker-writer.ts";
+import { type CallService, respond, unsupportedCall } from "./calls.ts";
 
 /** The gRPC method of the stream between partition leaders and transaction coordinators. */
 export const TRANSACTIONS_SERVICE = "holdfast.Transactions/Exchange";
 
-/** Max requests in flight on one stream. */
-export const MAX_CALLS = 10_000;
-/** A message is sent without waiting for the end of the tick once its bodies reach this size. */
-const MAX_BATCH_BYTES = 64 * 1024;
+const ADD_PARTITIONS_VERSION = 5;
+const WRITE_MARKERS_VERSION = 2;
 
-/** Sends the calls of one event loop tick as one gRPC message, in order. */
-export class CallBatcher {
-  readonly #clock: Pick<Clock, "afterPoll">;
-  readonly #stream: RpcStream;
-  #calls: TransactionCall[] = [];
-  #bodyBytes = 0;
-
-  constructor(clock: Pick<Clock, "afterPoll">, stream: RpcStream) {
-    this.#clock = clock;
-    this.#stream = stream;
-  }
-
-  add(call: TransactionCall): void {
-    if (this.#calls.length === 0) this.#clock.afterPoll(() => this.#flush());
-    this.#calls.push(call);
-    this.#bodyBytes += call.body.length;
-    if (this.#bodyBytes >= MAX_BATCH_BYTES) this.#flush();
-  }
-
-  #flush(): void {
-    if (this.#calls.length === 0) return;
-    this.#stream.send(TransactionCalls.encode({ calls: this.#calls }));
-    this.#calls = [];
-    this.#bodyBytes = 0;
-  }
-}
-
-/** Whether the error means that a message, or the body of one of its calls, cannot be decoded. */
-export function isMalformed(error: unknown): error is ProtobufError | ProtocolError {
-  return error instanceof ProtobufError || error instanceof ProtocolError;
-}
+/** Carries the requests of a TransactionPeer as Kafka messages. */
+export const TRANSACTION_CALLS: CallService<TransactionPeer> = {
+  method: TRANSACTIONS_SERVICE,
+  timeoutMs: MARKER_TIMEOUT_MS + 5_000,
+  remote: (send) => ({
+    addPartitionsToTxn: (request, topicIds) =>
+      send(APIS.addPartitionsToTxn, ADD_PARTITIONS_VERSION, request, topicIds.map(uuidToBytes)),
+    writeTxnMarkers: (request) => send(APIS.writeTxnMarkers, WRITE_MARKERS_VERSION, request),
+  }),
+  execute(local, call) {
+    // Earlier versions of AddPartitionsToTxn are those of clients, and have other fields.
+    if (call.apiKey === APIS.addPartitionsToTxn.key && call.apiVersion >= 4) {
+      const topicIds = call.topicIds.map((bytes) => uuidField(bytes, "topic_ids"));
+      return respond(APIS.addPartitionsToTxn, call, (request) =>
+        local.addPartitionsToTxn(request, topicIds),
+      );
+    }
+    if (call.apiKey === APIS.writeTxnMarkers.key) {
+      return respond(APIS.writeTxnMarkers, call, (request) => local.writeTxnMarkers(request));
+    }
+    throw unsupportedCall(call);
+  },
+};

@@ -6,12 +6,13 @@ import type { Rpc, RpcEnd } from "../../../../src/base/rpc.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import type { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { encodeHello, type Hello } from "../../../../src/rpc/hello.ts";
-import { MAX_CALLS, TRANSACTIONS_SERVICE } from "../../../../src/server/peers/transaction-calls.ts";
+import { CallClient } from "../../../../src/server/peers/call-client.ts";
+import { CallServer } from "../../../../src/server/peers/call-server.ts";
+import { MAX_CALLS } from "../../../../src/server/peers/calls.ts";
 import {
-  CALL_TIMEOUT_MS,
-  TransactionClient,
-} from "../../../../src/server/peers/transaction-client.ts";
-import { TransactionServer } from "../../../../src/server/peers/transaction-server.ts";
+  TRANSACTION_CALLS,
+  TRANSACTIONS_SERVICE,
+} from "../../../../src/server/peers/transaction-calls.ts";
 import { TransactionCalls } from "../../../../src/server/peers/transactions.generated.ts";
 import type { TransactionPeer } from "../../../../src/server/transaction/contract.ts";
 import { SimNodes } from "../../../support/sim-nodes.ts";
@@ -22,6 +23,10 @@ function helloOf(nodeId: number): Hello {
   const directoryId = uuidFromBytes(Buffer.alloc(16, nodeId));
   const clusterId = "4L6g3nShT-eMCtK--X86sw";
   return { clusterId, nodeId, directoryId, brokerEpoch: 1, address: null };
+}
+
+function peerOf(client: CallClient): TransactionPeer {
+  return TRANSACTION_CALLS.remote((...call) => client.call(...call));
 }
 
 /** Starts broker 1, which responds to a marker when the test says so, and a client on broker 2. */
@@ -45,7 +50,11 @@ async function setUp() {
   };
   const startServer = async () => {
     const { rpc, clock } = nodes.process(ADDRESS.host);
-    const { service } = new TransactionServer({ clock, local, hello: () => helloOf(1) });
+    const { service } = new CallServer({
+      clock,
+      execute: (call) => TRANSACTION_CALLS.execute(local, call),
+      hello: () => helloOf(1),
+    });
     await rpc.listen(ADDRESS, new Map([[TRANSACTIONS_SERVICE, service]]));
     return rpc;
   };
@@ -64,16 +73,25 @@ async function setUp() {
     },
   };
   const timers = new TimerQueue(clock);
-  const dependencies = { rpc, clock, timers, hello: () => helloOf(2), addressOf: () => ADDRESS };
-  const client = new TransactionClient(dependencies, 1);
+  const dependencies = {
+    service: TRANSACTION_CALLS,
+    rpc,
+    clock,
+    timers,
+    hello: () => helloOf(2),
+    addressOf: () => ADDRESS,
+  };
+  const client = new CallClient(dependencies, 1);
   /** The producer id in each response, or the error, in the order of arrival. */
   const results: (WideInt64 | string)[] = [];
   const sendMarker = (producerId: number, to = client): void => {
     const fields = { producerEpoch: 0, coordinatorEpoch: 0, transactionVersion: 2, topics: [] };
-    to.writeTxnMarkers({ markers: [{ producerId, transactionResult: true, ...fields }] }).then(
-      ({ markers }) => results.push(markers[0]!.producerId),
-      (error: unknown) => results.push((error as KafkaError).errorName),
-    );
+    peerOf(to)
+      .writeTxnMarkers({ markers: [{ producerId, transactionResult: true, ...fields }] })
+      .then(
+        ({ markers }) => results.push(markers[0]!.producerId),
+        (error: unknown) => results.push((error as KafkaError).errorName),
+      );
   };
   const parts = { nodes, server, startServer, dependencies, client };
   return { ...parts, received, sent, results, sendMarker };
@@ -94,7 +112,7 @@ describe("the transactions stream", () => {
   test("carries AddPartitionsToTxn with the fields that brokers use", async () => {
     const { nodes, client } = await setUp();
     const producer = { transactionalId: "id", producerId: 1, producerEpoch: 0 };
-    const response = client.addPartitionsToTxn(
+    const response = peerOf(client).addPartitionsToTxn(
       {
         transactions: [{ ...producer, verifyOnly: true, topics: [] }],
         v3AndBelowTransactionalId: "",
@@ -125,7 +143,7 @@ describe("the transactions stream", () => {
   test("times out a request, and ignores its late response", async () => {
     const { nodes, received, results, sendMarker } = await setUp();
     sendMarker(1);
-    await nodes.runFor(CALL_TIMEOUT_MS + 1);
+    await nodes.runFor(TRANSACTION_CALLS.timeoutMs + 1);
     received[0]!.respond();
     await nodes.runFor(1_000);
     expect(results).toEqual(["REQUEST_TIMED_OUT"]);
@@ -135,14 +153,14 @@ describe("the transactions stream", () => {
     const { nodes, dependencies, received, results, sendMarker } = await setUp();
     sendMarker(1);
     await nodes.until(() => received.length === 1);
-    sendMarker(2, new TransactionClient(dependencies, 1));
+    sendMarker(2, new CallClient(dependencies, 1));
     await nodes.until(() => results.length === 1 && received.length === 2);
     expect(results).toEqual(["NETWORK_EXCEPTION"]);
   });
 
   test("sends nothing to another node at the broker's address", async () => {
     const { nodes, dependencies, sent, results, sendMarker } = await setUp();
-    sendMarker(1, new TransactionClient(dependencies, 3));
+    sendMarker(1, new CallClient(dependencies, 3));
     await nodes.until(() => results.length === 1);
     expect([results, sent]).toEqual([["NETWORK_EXCEPTION"], []]);
   });

@@ -1,18 +1,15 @@
 import type { Clock, Timer } from "../../base/clock.ts";
-import { uuidToBytes } from "../../base/ids.ts";
 import type { Rpc, RpcAddress, RpcStream } from "../../base/rpc.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
-import { type Api, APIS } from "../../protocol/apis.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { checkHello, encodeHello, type Hello } from "../../rpc/hello.ts";
-import type { TransactionPeer } from "../transaction/contract.ts";
-import { MARKER_TIMEOUT_MS } from "../transaction/marker-writer.ts";
-import { CallBatcher, isMalformed, MAX_CALLS, TRANSACTIONS_SERVICE } from "./transaction-calls.ts";
+import { type CallApi, CallBatcher, type CallService, isMalformed, MAX_CALLS } from "./calls.ts";
 import { type TransactionCall, TransactionCalls } from "./transactions.generated.ts";
 
-export interface TransactionClientDependencies {
+export interface CallClientDependencies {
+  readonly service: Pick<CallService<unknown>, "method" | "timeoutMs">;
   readonly rpc: Pick<Rpc, "open">;
   readonly clock: Pick<Clock, "afterPoll">;
   readonly timers: TimerQueue;
@@ -22,15 +19,6 @@ export interface TransactionClientDependencies {
   readonly addressOf: (nodeId: number) => RpcAddress | null;
 }
 
-/**
- * How long a request waits for its response. The peer's own timeouts are shorter, and keepalive pings
- * detect an unreachable peer sooner.
- */
-export const CALL_TIMEOUT_MS = MARKER_TIMEOUT_MS + 5_000;
-
-const ADD_PARTITIONS_VERSION = 5;
-const WRITE_MARKERS_VERSION = 2;
-
 interface PendingCall {
   readonly call: TransactionCall;
   readonly resolve: (body: Buffer) => void;
@@ -39,11 +27,11 @@ interface PendingCall {
 }
 
 /**
- * Sends transaction requests to one other broker. The stream is opened by the first request, and again
- * by the first one after it has ended, so a cluster without transactions has no such streams.
+ * Sends the calls of one service to one other broker. The stream is opened by the first request, and again
+ * by the first one after it has ended, so a service that is not used has no streams.
  */
-export class TransactionClient implements TransactionPeer {
-  readonly #dependencies: TransactionClientDependencies;
+export class CallClient {
+  readonly #dependencies: CallClientDependencies;
   readonly #nodeId: number;
   /** By correlation id, in the order of the requests. */
   readonly #pending = new Map<number, PendingCall>();
@@ -56,16 +44,10 @@ export class TransactionClient implements TransactionPeer {
   #requests: CallBatcher | null = null;
   #isClosed = false;
 
-  constructor(dependencies: TransactionClientDependencies, nodeId: number) {
+  constructor(dependencies: CallClientDependencies, nodeId: number) {
     this.#dependencies = dependencies;
     this.#nodeId = nodeId;
   }
-
-  readonly addPartitionsToTxn: TransactionPeer["addPartitionsToTxn"] = (request, topicIds) =>
-    this.#call(APIS.addPartitionsToTxn, ADD_PARTITIONS_VERSION, request, topicIds.map(uuidToBytes));
-
-  readonly writeTxnMarkers: TransactionPeer["writeTxnMarkers"] = (request) =>
-    this.#call(APIS.writeTxnMarkers, WRITE_MARKERS_VERSION, request);
 
   /** Closes the stream. Pending and later requests reject with NETWORK_EXCEPTION. Idempotent. */
   close(): void {
@@ -73,8 +55,9 @@ export class TransactionClient implements TransactionPeer {
     this.#disconnect("this node is shutting down");
   }
 
-  async #call<Req extends Message, Res extends Message>(
-    api: Api<Req, Res>,
+  /** See `SendCall`. */
+  async call<Req extends Message, Res extends Message>(
+    api: CallApi<Req, Res>,
     apiVersion: number,
     request: Encodable<Req>,
     topicIds: readonly Buffer[] = [],
@@ -95,10 +78,11 @@ export class TransactionClient implements TransactionPeer {
     if (this.#isClosed) throw this.#networkError("this node is shutting down");
     if (this.#pending.size >= MAX_CALLS) throw this.#networkError("too many requests are pending");
     this.#stream ??= this.#connect();
+    const { timeoutMs } = this.#dependencies.service;
     return new Promise((resolve, reject) => {
-      const timer = this.#dependencies.timers.after(CALL_TIMEOUT_MS, () => {
+      const timer = this.#dependencies.timers.after(timeoutMs, () => {
         this.#pending.delete(call.correlationId);
-        const message = `Broker ${this.#nodeId} did not respond within ${CALL_TIMEOUT_MS} ms`;
+        const message = `Broker ${this.#nodeId} did not respond within ${timeoutMs} ms`;
         reject(new KafkaError("REQUEST_TIMED_OUT", message));
       });
       this.#pending.set(call.correlationId, { call, resolve, reject, timer });
@@ -107,10 +91,10 @@ export class TransactionClient implements TransactionPeer {
   }
 
   #connect(): RpcStream {
-    const { rpc, hello, addressOf } = this.#dependencies;
+    const { rpc, hello, addressOf, service } = this.#dependencies;
     const address = addressOf(this.#nodeId);
     if (address === null) throw this.#networkError("the broker is not registered");
-    const stream = rpc.open(address, TRANSACTIONS_SERVICE, encodeHello(hello()), {
+    const stream = rpc.open(address, service.method, encodeHello(hello()), {
       onOpen: (peerHello) => this.#onOpen(stream, peerHello),
       onMessage: (message) => this.#onMessage(message),
       onEnd: ({ message }) => this.#disconnect(message),
