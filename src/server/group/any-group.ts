@@ -3,7 +3,7 @@ import { type ClassicGroup, isEmptyGroup, isSubscribedTo } from "./shard/classic
 import { ConsumerGroup } from "./shard/consumer-group.ts";
 import type { GroupRecord } from "./shard/records.ts";
 
-/** A group of either type, as deletion and expiration see it. */
+/** A group that commits offsets, as deletion and expiration see it. */
 export type AnyGroup = ClassicGroup | ConsumerGroup;
 
 /** Whether a member subscribes to the topic, so that its offsets must be kept. */

@@ -14,9 +14,11 @@ import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/message
 import type { HeartbeatRequest, HeartbeatResponse } from "../../protocol/messages/12-heartbeat.ts";
 import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../protocol/messages/68-consumer-group-heartbeat.ts";
+import type { ShareGroupHeartbeatRequest } from "../../protocol/messages/76-share-group-heartbeat.ts";
 import { clientErrorName } from "../coordinator/errors.ts";
 import type { CoordinatorLog } from "../coordinator/log.ts";
 import { GROUP_VERSION_FEATURE, type MetadataImage } from "../metadata/image.ts";
+import { shareVersionOf } from "../metadata/image-queries.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/topic-names.ts";
 import type { TransactionMarker, VerifyWrite } from "../transaction/contract.ts";
 import { type ConsumerGroupDescription, describeConsumerGroup } from "./consumer/describe.ts";
@@ -31,6 +33,8 @@ import type {
   LeaveCommand,
   LeaveResult,
   OffsetQuery,
+  ShareHeartbeatResult,
+  StateOutcome,
   TopicOffsets,
   TopicPartition,
   TransactionalCommitCommand,
@@ -53,6 +57,11 @@ import { coordinatorPartition } from "../../protocol/partition-for-key.ts";
 import { CoordinatorRuntime } from "../coordinator/runtime.ts";
 import type { ShardOptions } from "../coordinator/shard.ts";
 import { TopicCatalog } from "./shard/topic-catalog.ts";
+import { NO_PARTITIONS, type PartitionKey } from "./shard/partition-keys.ts";
+import type { StateOperation } from "./shard/share-group.ts";
+import { describeShareGroup, type ShareGroupDescription } from "./share/describe.ts";
+import { validateShareHeartbeat } from "./share/heartbeat.ts";
+import { runStateOperation, type StateEffectDependencies } from "./share-state-effects.ts";
 
 export interface GroupCoordinatorDependencies {
   readonly clock: Clock;
@@ -62,6 +71,7 @@ export interface GroupCoordinatorDependencies {
   /** Returns the partition count of __consumer_offsets, or null if the topic does not exist yet. */
   readonly partitionCount: () => number | null;
   readonly image: () => MetadataImage;
+  readonly sharePersister: StateEffectDependencies["sharePersister"];
 }
 
 export type GroupCoordinatorOptions = GroupOptions & ShardOptions;
@@ -88,6 +98,11 @@ const CONSUMER_PROTOCOL_DISABLED = {
     "The consumer group protocol is disabled. It needs the feature group.version=1, and consumer in group.coordinator.rebalance.protocols.",
 } as const;
 
+const SHARE_GROUPS_DISABLED = {
+  error: "UNSUPPORTED_VERSION",
+  message: "Share groups are disabled. They need the feature share.version=1 or higher.",
+} as const;
+
 /** The errors with which a shard reports that it cannot run commands now. */
 const SHARD_UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
   "NOT_COORDINATOR",
@@ -107,7 +122,13 @@ export class GroupCoordinator {
   readonly #partitionCount: () => number | null;
   readonly #image: () => MetadataImage;
   readonly #regexes: RegexResolver;
-  readonly #runtime: CoordinatorRuntime<GroupsState, GroupCommand, GroupRecord, GroupResponses>;
+  readonly #runtime: CoordinatorRuntime<
+    GroupsState,
+    GroupCommand,
+    GroupRecord,
+    GroupResponses,
+    StateOperation
+  >;
 
   constructor(dependencies: GroupCoordinatorDependencies, options: GroupCoordinatorOptions) {
     this.#clock = dependencies.clock;
@@ -119,8 +140,14 @@ export class GroupCoordinator {
       ...dependencies,
       store: (command) => this.#submit(command.groupId, command),
     });
+    const logger = dependencies.logger.child({ component: "group-coordinator" });
     this.#runtime = new CoordinatorRuntime(
-      { ...dependencies, logger: dependencies.logger.child({ component: "group-coordinator" }) },
+      {
+        ...dependencies,
+        logger,
+        runEffect: (operation, origin) =>
+          void runStateOperation({ ...dependencies, logger }, operation, origin),
+      },
       new GroupCore(options, new TopicCatalog(dependencies.image)),
       options,
     );
@@ -142,7 +169,7 @@ export class GroupCoordinator {
     this.#runtime.onResignation(partitionIndex);
   }
 
-  /** Removes the offsets that any group has committed for the deleted topics. */
+  /** Removes the offsets that any group has committed for the deleted topics, and their share partitions. */
   onTopicsDeleted(deleted: readonly { readonly name: string; readonly topicId: Uuid }[]): void {
     if (deleted.length === 0) return;
     const topics = new Map(deleted.map(({ name, topicId }) => [name, topicId]));
@@ -234,6 +261,20 @@ export class GroupCoordinator {
     const { response, regexToResolve } = result.value;
     if (regexToResolve !== null) this.#regexes.resolve(groupId, regexToResolve, mayDescribe);
     return { error: null, value: response };
+  }
+
+  /** Handles ShareGroupHeartbeat. A partition is assigned once the share coordinator has its state. */
+  async shareGroupHeartbeat(
+    request: ShareGroupHeartbeatRequest,
+    caller: Caller,
+  ): Promise<GroupResult<ShareHeartbeatResult>> {
+    if (!this.#servesShareGroups()) return SHARE_GROUPS_DISABLED;
+    try {
+      validateShareHeartbeat(request);
+    } catch (error) {
+      return failureOf(error);
+    }
+    return await this.#submit(request.groupId, { kind: "shareHeartbeat", request, caller });
   }
 
   /** Handles LeaveGroup. Returns one result per member, in order. */
@@ -356,15 +397,60 @@ export class GroupCoordinator {
     });
   }
 
+  /** Handles ShareGroupDescribe using the committed state. Returns one result per group, in order. */
+  describeShareGroups(
+    groupIds: readonly string[],
+  ): Promise<readonly GroupResult<ShareGroupDescription>[]> {
+    return mapInSlices(
+      this.#clock,
+      groupIds,
+      async (groupId) =>
+        this.#checkShareRequest(groupId) ??
+        (await this.#read(groupId, (state) => describeShareGroup(state, groupId, this.#image()))),
+    );
+  }
+
+  /** Returns the initialized partitions of a share group. Any other group id has none. */
+  sharePartitions(groupId: string): Promise<GroupResult<ReadonlySet<PartitionKey>>> {
+    return this.#read(
+      groupId,
+      ({ shareGroups }) =>
+        shareGroups.getCommitted(groupId)?.statePartitions.getCommitted().initialized ??
+        NO_PARTITIONS,
+    );
+  }
+
+  /** Handles AlterShareGroupOffsets. The outcome lacks the partitions of topics that no longer exist. */
+  async alterShareOffsets(
+    groupId: string,
+    startOffsets: ReadonlyMap<PartitionKey, number>,
+  ): Promise<GroupResult<StateOutcome>> {
+    const command = { kind: "alterShareOffsets", groupId, startOffsets } as const;
+    return this.#checkShareRequest(groupId) ?? (await this.#submitConfirmed(groupId, command));
+  }
+
+  /** Handles DeleteShareGroupOffsets. The outcome lacks the topics for which the group has no state. */
+  async deleteShareOffsets(
+    groupId: string,
+    topicNames: ReadonlySet<string>,
+  ): Promise<GroupResult<StateOutcome>> {
+    const command = { kind: "deleteShareOffsets", groupId, topicNames } as const;
+    return this.#checkShareRequest(groupId) ?? (await this.#submitConfirmed(groupId, command));
+  }
+
   /**
    * Deletes an empty group and its offsets, in several batches if the tombstones exceed about 512
-   * KiB. Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
+   * KiB. Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP, or with the share coordinator's error if
+   * the state of a share group could not be deleted.
    */
   async deleteGroup(groupId: string): Promise<GroupResult<true>> {
     for (;;) {
       const result = await this.#submitConfirmed(groupId, { kind: "deleteGroup", groupId });
       if (result.error !== null) return result;
-      if (result.value) return { error: null, value: true };
+      if (result.value === true) return { error: null, value: true };
+      if (result.value === false) continue;
+      for (const error of result.value.values())
+        if (error !== null) return { error: error.errorName };
     }
   }
 
@@ -392,6 +478,15 @@ export class GroupCoordinator {
   #servesConsumerProtocol(): boolean {
     const level = this.#image().features.get(GROUP_VERSION_FEATURE) ?? 0;
     return level >= 1 && this.#options.consumer.isEnabled;
+  }
+
+  #servesShareGroups(): boolean {
+    return shareVersionOf(this.#image()) >= 1;
+  }
+
+  #checkShareRequest(groupId: string): GroupResult<never> | null {
+    if (!this.#servesShareGroups()) return SHARE_GROUPS_DISABLED;
+    return groupId === "" ? { error: "INVALID_GROUP_ID" } : null;
   }
 
   #holdsLease(groupId: string): boolean {

@@ -14,11 +14,12 @@ import type {
   GroupCommand,
   InternalCommand,
   RegexResolvedCommand,
+  ShareCommand,
 } from "./shard/commands.ts";
 import { deleteGroup, deleteOffsets } from "./deletion.ts";
 import { decodeGroupRecord, encodeGroupRecord, type GroupRecord } from "./shard/records.ts";
 import { GroupsState } from "./shard/state.ts";
-import { type GroupOptions, GroupCommandContext } from "./shard/command-context.ts";
+import { type GroupOptions, GroupCommandContext, joinError } from "./shard/command-context.ts";
 import { joinGroup } from "./classic/join-group.ts";
 import { expireMember, heartbeat, leaveGroup } from "./classic/membership.ts";
 import {
@@ -32,15 +33,33 @@ import { replayGroupRecord } from "./shard/replay.ts";
 import type { Timeline } from "../coordinator/timeline.ts";
 import { expirePendingSync, failSync, syncGroup } from "./classic/sync-group.ts";
 import type { TopicCatalog } from "./shard/topic-catalog.ts";
+import type { StateOperation } from "./shard/share-group.ts";
+import { alterShareOffsets, deleteShareOffsets } from "./share/admin.ts";
+import { ShareGroupUpdate } from "./share/group-update.ts";
+import { removeShareMember, shareGroupHeartbeat } from "./share/heartbeat.ts";
+import { completeOperation, forgetTopics } from "./share/state-partitions.ts";
 
-type GroupCommandResult = CoordinatorResult<GroupCommand, GroupRecord>;
+type GroupCommandResult = CoordinatorResult<GroupCommand, GroupRecord, StateOperation>;
 type DraftCommand = Exclude<InternalCommand, { kind: "expireOffsets" | "deleteTopics" }>;
 
+const SHARE_COMMANDS: Readonly<Record<ShareCommand["kind"], true>> = {
+  shareHeartbeat: true,
+  alterShareOffsets: true,
+  deleteShareOffsets: true,
+  shareStateChanged: true,
+  forgetShareTopics: true,
+};
+
 /**
- * The group coordinator's state machine: both group protocols and committed offsets, with no
+ * The group coordinator's state machine: all types of group and committed offsets, with no
  * I/O (Kafka's GroupCoordinatorShard).
  */
-export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, GroupRecord> {
+export class GroupCore implements CoordinatorCore<
+  GroupsState,
+  GroupCommand,
+  GroupRecord,
+  StateOperation
+> {
   readonly #options: GroupOptions;
   readonly #topics: TopicCatalog;
 
@@ -89,7 +108,8 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
         deleteTopics(state, command, context);
         break;
       default:
-        handleMembershipCommand(state, command, context);
+        if (isShareCommand(command)) handleShareCommand(state, command, context);
+        else handleMembershipCommand(state, command, context);
     }
     return context.result();
   }
@@ -112,8 +132,32 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
     for (const [, group] of state.consumerGroups.entries()) {
       startMemberTimers(new GroupUpdate(state, context, group));
     }
+    for (const [, group] of state.shareGroups.entries()) {
+      const update = new ShareGroupUpdate(state, context, group);
+      for (const memberId of group.members.keys()) update.renewSession(memberId);
+    }
     scheduleExpiry(context);
     return context.result();
+  }
+}
+
+function isShareCommand(command: GroupCommand): command is ShareCommand {
+  return command.kind in SHARE_COMMANDS;
+}
+
+function handleShareCommand(
+  state: GroupsState,
+  command: ShareCommand,
+  context: GroupCommandContext,
+): void {
+  if (command.kind === "shareHeartbeat") shareGroupHeartbeat(state, command, context);
+  else if (command.kind === "alterShareOffsets") alterShareOffsets(state, command, context);
+  else if (command.kind === "deleteShareOffsets") deleteShareOffsets(state, command, context);
+  else {
+    const update = ShareGroupUpdate.find(state, context, command.groupId);
+    if (update === null) return;
+    if (command.kind === "shareStateChanged") completeOperation(update, command);
+    else forgetTopics(update, command.topicIds);
   }
 }
 
@@ -151,10 +195,26 @@ function handleClassicCommand(
   const { groupId } = command.kind === "leave" ? command : command.request;
   const update = GroupUpdate.find(state, context, groupId);
   if (update !== null) handleClassicRequest(update, command);
+  else if (command.kind === "join" && state.shareGroups.has(groupId))
+    context.reply(joinError("", "INCONSISTENT_GROUP_PROTOCOL"));
   else if (command.kind === "join") joinGroup(state, command, context);
   else if (command.kind === "sync") syncGroup(state, command, context);
   else if (command.kind === "heartbeat") heartbeat(state, command, context);
   else leaveGroup(state, command, context);
+}
+
+/** Removes a member of a consumer group or a share group. Returns whether there was one. */
+function maybeExpireModernMember(
+  state: GroupsState,
+  { groupId, memberId }: Extract<DraftCommand, { kind: "expireMember" }>,
+  context: GroupCommandContext,
+): boolean {
+  const update =
+    GroupUpdate.find(state, context, groupId) ?? ShareGroupUpdate.find(state, context, groupId);
+  if (update?.group.members.has(memberId) !== true) return false;
+  if (update instanceof GroupUpdate) removeMembers(update, [memberId]);
+  else removeShareMember(update, memberId);
+  return true;
 }
 
 /**
@@ -166,11 +226,7 @@ function handleDraftCommand(
   command: DraftCommand,
   context: GroupCommandContext,
 ): void {
-  const update = GroupUpdate.find(state, context, command.groupId);
-  if (command.kind === "expireMember" && update?.group.members.has(command.memberId) === true) {
-    removeMembers(update, [command.memberId]);
-    return;
-  }
+  if (command.kind === "expireMember" && maybeExpireModernMember(state, command, context)) return;
   const existing = state.groups.get(command.groupId);
   if (existing === undefined) return;
   const group = GroupDraft.of(existing);

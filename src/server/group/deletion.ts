@@ -6,6 +6,8 @@ import { ConsumerGroup } from "./shard/consumer-group.ts";
 import type { GroupsState } from "./shard/state.ts";
 import { type GroupCommandContext, timerKey } from "./shard/command-context.ts";
 import { writeGroupRecord } from "./shard/replay.ts";
+import { deleteShareGroup } from "./share/admin.ts";
+import { ShareGroupUpdate } from "./share/group-update.ts";
 import { CleanupSlice } from "./cleanup-slice.ts";
 
 /**
@@ -23,6 +25,11 @@ export function deleteGroup(
   { groupId }: DeleteGroupCommand,
   context: GroupCommandContext,
 ): void {
+  const share = ShareGroupUpdate.find(state, context, groupId);
+  if (share !== null) {
+    deleteShareGroup(share);
+    return;
+  }
   const group = state.findGroup(groupId);
   if (group === undefined) throw new KafkaError("GROUP_ID_NOT_FOUND");
   if (!isEmpty(group)) throw new KafkaError("NON_EMPTY_GROUP");

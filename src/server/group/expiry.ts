@@ -1,3 +1,4 @@
+import type { Uuid } from "../../base/ids.ts";
 import type { Switches } from "../config/switches.ts";
 import {
   type AnyGroup,
@@ -57,6 +58,7 @@ export function deleteTopics(
   command: Extract<GroupCommand, { kind: "deleteTopics" }>,
   context: GroupCommandContext,
 ): void {
+  if (command.round === null) forgetShareTopics(state, new Set(command.topics.values()), context);
   const slice = new CleanupSlice(state, context);
   const rest = sweep(state, command.round, slice, ({ groupId }) => {
     for (const [topic, topicId] of command.topics) {
@@ -72,6 +74,20 @@ export function deleteTopics(
   if (rest === null) return;
   const key = `delete-topics:${[...command.topics.values()].join(",")}`;
   context.schedule(key, 0, { ...command, round: rest });
+}
+
+/** Removes deleted topics from the share groups, with one command each, because the records can be large. */
+function forgetShareTopics(
+  state: GroupsState,
+  deleted: ReadonlySet<Uuid>,
+  context: GroupCommandContext,
+): void {
+  for (const [groupId, group] of state.shareGroups.entries()) {
+    const topicIds = deleted.intersection(group.statePartitions.get().topicNames);
+    if (topicIds.size === 0) continue;
+    const key = `forget-share-topics:${[...topicIds].join(",")}:${groupId}`;
+    context.schedule(key, 0, { kind: "forgetShareTopics", groupId, topicIds });
+  }
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   metadataOf,
 } from "./shard/classic-group.ts";
 import type { GroupsState } from "./shard/state.ts";
+import { shareGroupState } from "./share/describe.ts";
 
 /**
  * The state and type filters of a ListGroups request. Matching is case-insensitive, and an empty
@@ -22,7 +23,7 @@ export interface GroupListing {
   /** The group's protocol type, or the empty string for a simple group. */
   readonly protocolType: string;
   readonly groupState: GroupState | ConsumerGroupState;
-  readonly groupType: "classic" | "consumer";
+  readonly groupType: "classic" | "consumer" | "share";
 }
 
 export interface GroupDescription {
@@ -68,6 +69,10 @@ export function listGroups(state: GroupsState, filter: GroupFilter): readonly Gr
     const groupState = consumerGroupState(group);
     all.push({ groupId, protocolType: "consumer", groupState, groupType: "consumer" });
   }
+  for (const [groupId, group] of state.shareGroups.committedEntries()) {
+    const groupState = shareGroupState(group);
+    all.push({ groupId, protocolType: "share", groupState, groupType: "share" });
+  }
   return all.filter(
     ({ groupState, groupType }) =>
       (states.size === 0 || states.has(groupState.toLowerCase())) &&
@@ -77,7 +82,11 @@ export function listGroups(state: GroupsState, filter: GroupFilter): readonly Gr
 
 /** Lists the groups of one shard with their offsets, using the committed state. */
 export function listProgress(state: GroupsState): readonly GroupProgress[] {
-  const groups = [...state.groups.committedEntries(), ...state.consumerGroups.committedEntries()];
+  const groups = [
+    ...state.groups.committedEntries(),
+    ...state.consumerGroups.committedEntries(),
+    ...state.shareGroups.committedEntries(),
+  ];
   return groups.map(([groupId, group]) => ({
     groupId,
     memberCount: group.members.size,
@@ -96,14 +105,14 @@ export function listProgress(state: GroupsState): readonly GroupProgress[] {
 
 /**
  * Describes one group as of the high watermark of its `__consumer_offsets` partition. Returns null
- * if the group does not exist. Throws KafkaError GROUP_ID_NOT_FOUND for a consumer group.
+ * if the group does not exist. Throws KafkaError GROUP_ID_NOT_FOUND for another type of group.
  */
 export function describeGroup(state: GroupsState, groupId: string): GroupDescription | null {
-  if (state.consumerGroups.getCommitted(groupId) !== undefined) {
+  if (!state.hasCommittedGroup(groupId)) return null;
+  const group = state.groups.getCommitted(groupId);
+  if (group === undefined) {
     throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a classic group.`);
   }
-  const group = state.groups.getCommitted(groupId);
-  if (group === undefined) return null;
   const isStable = group.state === "Stable";
   return {
     groupState: group.state,

@@ -35,7 +35,7 @@ export function commitOffsets(
   command: CommitCommand,
   context: GroupCommandContext,
 ): void {
-  const error = validateOffsetCommit(state.findGroup(command.groupId), command);
+  const error = validateOffsetCommit(groupToCommit(state, command), command);
   if (error !== null) throw new KafkaError(error);
   const member = state.groups.get(command.groupId)?.members.get(command.memberId);
   if (member !== undefined) {
@@ -55,7 +55,7 @@ export function commitTransactionalOffsets(
   command: TransactionalCommitCommand,
   context: GroupCommandContext,
 ): void {
-  const error = validateTransactionalCommit(state.findGroup(command.groupId), command);
+  const error = validateTransactionalCommit(groupToCommit(state, command), command);
   if (error !== null) throw new KafkaError(error);
   const { producerId, producerEpoch } = command;
   context.transaction = { kind: "records", producerId, producerEpoch };
@@ -74,6 +74,15 @@ export function completeTransaction(
   state.completeTransaction(marker.producerId, marker.isCommit);
   context.transaction = { kind: "marker", marker, transactionVersion: marker.transactionVersion };
   context.reply(null);
+}
+
+/** Returns the group of a commit, if it exists. Throws KafkaError for a share group, which has no offsets. */
+function groupToCommit(
+  state: GroupsState,
+  { groupId }: OffsetCommit,
+): ClassicGroup | ConsumerGroup | undefined {
+  if (!state.shareGroups.has(groupId)) return state.findGroup(groupId);
+  throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a consumer group.`);
 }
 
 /**

@@ -8,7 +8,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
  * groups while any coordinator shard is loading.
  *
  * - v4: group state, and a filter by state
- * - v5: group type (always "classic" here), and a filter by type
+ * - v5: group type, and a filter by type
  */
 export function listGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;

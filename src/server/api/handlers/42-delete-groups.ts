@@ -8,8 +8,8 @@ import type { Clock } from "../../../base/clock.ts";
 import { mapInSlices } from "../../../base/time-slice.ts";
 
 /**
- * DeleteGroups, versions 0-3: deletes empty groups and their committed offsets, with an error code
- * per group. Responds once the deletion is committed. v3 adds an error message.
+ * DeleteGroups, versions 0-3: deletes empty groups and their committed offsets or share state, with
+ * an error code per group. Responds once the deletion is committed. v3 adds an error message.
  */
 export function deleteGroupsHandler(deps: {
   readonly clock: Clock;

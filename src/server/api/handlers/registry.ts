@@ -69,8 +69,17 @@ import { consumerGroupHeartbeatHandler } from "./68-consumer-group-heartbeat.ts"
 import { consumerGroupDescribeHandler } from "./69-consumer-group-describe.ts";
 import { listConfigResourcesHandler } from "./74-list-config-resources.ts";
 import { describeTopicPartitionsHandler } from "./75-describe-topic-partitions.ts";
+import { shareGroupHeartbeatHandler } from "./76-share-group-heartbeat.ts";
+import { shareGroupDescribeHandler } from "./77-share-group-describe.ts";
 import { addRaftVoterHandler } from "./80-add-raft-voter.ts";
 import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
+import {
+  type DescribeShareOffsetsDeps,
+  describeShareGroupOffsetsHandler,
+} from "./90-describe-share-group-offsets.ts";
+import { alterShareGroupOffsetsHandler } from "./91-alter-share-group-offsets.ts";
+import { deleteShareGroupOffsetsHandler } from "./92-delete-share-group-offsets.ts";
+import type { SharePersister } from "../../share/contract.ts";
 import type { LeaderLookup } from "./leader-hints.ts";
 import { AutoTopicCreation } from "../../lifecycle/auto-topic-creation.ts";
 import { SUPPORTED_FEATURES } from "../../controller/core/controller.ts";
@@ -105,6 +114,8 @@ export interface HandlerDependencies extends Pick<ProduceDependencies, "onRespon
   readonly metadata: MetadataManager;
   readonly producerIds: ProducerIdManager;
   readonly coordinator: GroupCoordinator;
+  readonly sharePersister: SharePersister;
+  readonly highWatermarks: DescribeShareOffsetsDeps["highWatermarks"];
   readonly transactions: TransactionCoordinator;
   readonly logs: LogManager;
   readonly verifier: TransactionVerifier;
@@ -129,6 +140,7 @@ export function createHandlers(
     ...saslHandlers(dependencies),
     ...dataHandlers(dependencies, config),
     ...groupHandlers(dependencies, config),
+    ...shareGroupHandlers(dependencies),
     ...transactionHandlers(dependencies),
     ...metadataHandlers(dependencies, config),
     ...aclHandlers(dependencies, config),
@@ -244,6 +256,19 @@ function groupHandlers(
     listGroupsHandler({ coordinator }),
     deleteGroupsHandler({ clock, coordinator }),
     offsetDeleteHandler({ coordinator, topics }),
+  ];
+}
+
+function shareGroupHandlers(dependencies: HandlerDependencies): readonly ApiHandler[] {
+  const { clock, coordinator, metadata, sharePersister, highWatermarks } = dependencies;
+  const image = () => metadata.image;
+  const topics = topicLookup(image);
+  return [
+    shareGroupHeartbeatHandler({ coordinator }),
+    shareGroupDescribeHandler({ coordinator }),
+    describeShareGroupOffsetsHandler({ clock, coordinator, sharePersister, image, highWatermarks }),
+    alterShareGroupOffsetsHandler({ coordinator, topics }),
+    deleteShareGroupOffsetsHandler({ coordinator, topics }),
   ];
 }
 

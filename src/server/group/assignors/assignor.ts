@@ -22,10 +22,10 @@ export interface AssignableMember {
 export type Assignor = (members: readonly AssignableMember[]) => Map<string, Set<PartitionKey>>;
 
 /** Lists the subscribers of each topic, in the order of `members`. */
-export function subscribersByTopic<Member extends AssignableMember>(
+export function subscribersByTopic<Member extends { readonly topics: readonly object[] }>(
   members: readonly Member[],
-): Map<AssignableTopic, Member[]> {
-  const byTopic = new Map<AssignableTopic, Member[]>();
+): Map<Member["topics"][number], Member[]> {
+  const byTopic = new Map<Member["topics"][number], Member[]>();
   for (const member of members) {
     for (const topic of member.topics) {
       const subscribers = byTopic.get(topic);

@@ -46,8 +46,7 @@ export function describeConsumerGroup(
 ): ConsumerGroupDescription {
   const group = state.consumerGroups.getCommitted(groupId);
   if (group === undefined) {
-    const problem =
-      state.groups.getCommitted(groupId) === undefined ? "not found" : "is not a consumer group";
+    const problem = state.hasCommittedGroup(groupId) ? "is not a consumer group" : "not found";
     throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} ${problem}.`);
   }
   const members = [...group.members.committedEntries()];
@@ -78,7 +77,8 @@ export function describeConsumerGroup(
   };
 }
 
-function describePartitions(
+/** Lists partitions by topic, without those of deleted topics. */
+export function describePartitions(
   keys: Iterable<PartitionKey>,
   image: MetadataImage,
 ): ConsumerGroupDescription["members"][number]["assignment"] {

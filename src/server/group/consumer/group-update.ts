@@ -2,12 +2,21 @@ import { configOf, GROUP_RESOURCE } from "../../metadata/image.ts";
 import { type GroupCommandContext, timerKey } from "../shard/command-context.ts";
 import type { ConsumerGroup, ConsumerGroupChange } from "../shard/consumer-group.ts";
 import type { GroupTiming } from "../shard/consumer-options.ts";
+import type { ModernGroup, ModernGroupChange } from "../shard/modern-group.ts";
 import { writeGroupRecord } from "../shard/replay.ts";
 import type { GroupsState } from "../shard/state.ts";
 import type { Switches } from "../../config/switches.ts";
 
+/** One command's access to a consumer group or a share group, for the logic that both use. */
+export interface ModernUpdate {
+  readonly context: GroupCommandContext;
+  readonly group: ModernGroup;
+  /** Writes a record and applies it. The two types store members differently, but delete them alike. */
+  write(change: ModernGroupChange<never, never>): void;
+}
+
 /** One command's access to one consumer group: its records, its config and its members' timers. */
-export class GroupUpdate {
+export class GroupUpdate implements ModernUpdate {
   readonly state: GroupsState;
   readonly context: GroupCommandContext;
   readonly group: ConsumerGroup;
@@ -50,10 +59,6 @@ export class GroupUpdate {
       this.group.members.get(memberId)?.classic?.sessionTimeoutMs ??
       this.timingMs("session.timeout.ms");
     this.context.renewSession(this.group.groupId, memberId, timeoutMs);
-  }
-
-  cancelSession(memberId: string): void {
-    this.context.cancel(timerKey("session", this.group.groupId, memberId));
   }
 
   /**

@@ -28,12 +28,16 @@ export function validateHeartbeat(
 function validateIds(request: ConsumerGroupHeartbeatRequest, apiVersion: number): string | null {
   // From version 1, the client generates its member id (KIP-1082).
   const mayOmitMemberId = apiVersion === 0 && request.memberEpoch === JOIN_EPOCH;
-  const ids = {
+  return validateNotBlank({
     MemberId: mayOmitMemberId ? null : request.memberId,
     GroupId: request.groupId,
     InstanceId: request.instanceId,
     RackId: request.rackId,
-  };
+  });
+}
+
+/** Returns the problem if one of the ids, which are keyed by their field names, is blank. */
+export function validateNotBlank(ids: Readonly<Record<string, string | null>>): string | null {
   const blank = Object.entries(ids).find(([, id]) => id !== null && BLANK.test(id));
   return blank === undefined ? null : `${blank[0]} can't be empty.`;
 }
@@ -53,7 +57,9 @@ function validateEpoch(request: ConsumerGroupHeartbeatRequest): string | null {
     : null;
 }
 
-function validateSize({ subscribedTopicNames }: ConsumerGroupHeartbeatRequest): string | null {
+export function validateSize({
+  subscribedTopicNames,
+}: Pick<ConsumerGroupHeartbeatRequest, "subscribedTopicNames">): string | null {
   if ((subscribedTopicNames?.length ?? 0) > MAX_SUBSCRIBED_TOPICS) {
     return `SubscribedTopicNames can't have more than ${MAX_SUBSCRIBED_TOPICS} topics.`;
   }

@@ -27,7 +27,7 @@ import { createConsumerGroup } from "./upgrade.ts";
  * Max heartbeat interval of a member whose assignment is about to change. A member learns of new
  * partitions only from a heartbeat, and they are not consumed until then.
  */
-const WAITING_HEARTBEAT_INTERVAL_MS = 500;
+export const WAITING_HEARTBEAT_INTERVAL_MS = 500;
 
 const NEW_MEMBER: ConsumerMember = {
   instanceId: null,
@@ -49,11 +49,11 @@ export function consumerGroupHeartbeat(
 ): void {
   const { groupId, memberEpoch } = command.request;
   const existing = GroupUpdate.find(state, context, groupId);
-  if (existing === null && memberEpoch !== JOIN_EPOCH) {
+  const isShareGroup = state.shareGroups.has(groupId);
+  if (existing === null && (memberEpoch !== JOIN_EPOCH || isShareGroup)) {
     const missing = `${memberEpoch < 0 ? "Group" : "Consumer group"} ${groupId} not found.`;
-    const message = state.groups.has(groupId)
-      ? `Group ${groupId} is not a consumer group.`
-      : missing;
+    const isOtherType = isShareGroup || state.groups.has(groupId);
+    const message = isOtherType ? `Group ${groupId} is not a consumer group.` : missing;
     throw new KafkaError("GROUP_ID_NOT_FOUND", message);
   }
   const update = existing ?? createConsumerGroup(state, context, groupId);

@@ -1,7 +1,9 @@
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
+import { timerKey } from "../shard/command-context.ts";
 import { type ConsumerGroup, type ConsumerMember, JOIN_EPOCH } from "../shard/consumer-group.ts";
 import type { ConsumerGroupRecord } from "../shard/consumer-records.ts";
-import type { GroupUpdate } from "./group-update.ts";
+import type { ModernGroup, ModernMember } from "../shard/modern-group.ts";
+import type { GroupUpdate, ModernUpdate } from "./group-update.ts";
 import { deleteUnusedRegex } from "./subscriptions.ts";
 import { bumpGroupEpoch } from "./target-assignment.ts";
 
@@ -23,6 +25,14 @@ export function requireMember(
       `Static member ${memberId} with instance id ${instanceId} was fenced by member ${ownerId}.`,
     );
   }
+  return memberOf(group, memberId);
+}
+
+/** Returns a member. Throws KafkaError UNKNOWN_MEMBER_ID. */
+export function memberOf<Member extends ModernMember>(
+  group: ModernGroup<Member>,
+  memberId: string,
+): Member {
   const member = group.members.get(memberId);
   if (member !== undefined) return member;
   throw new KafkaError(
@@ -100,7 +110,7 @@ export function groupTombstones({
     ),
     { kind: "targetMetadata", groupId, value: null },
     { kind: "partitionMetadata", groupId, value: null },
-    { kind: "consumerGroup", groupId, value: null },
+    { kind: "epoch", groupId, value: null },
   ];
 }
 
@@ -113,11 +123,13 @@ export function startMemberTimers(update: GroupUpdate): void {
   }
 }
 
-function deleteMemberRecords(update: GroupUpdate, memberId: string): void {
+/** Writes the tombstones of a member, and cancels its timers. */
+export function deleteMemberRecords(update: ModernUpdate, memberId: string): void {
   // Kafka fails to load a log in which a member is deleted before its assignments.
   update.write({ kind: "currentAssignment", memberId, value: null });
   update.write({ kind: "targetAssignment", memberId, value: null });
   update.write({ kind: "member", memberId, value: null });
-  update.cancelSession(memberId);
-  update.cancelRebalanceTimeout(memberId);
+  const { context, group } = update;
+  context.cancel(timerKey("session", group.groupId, memberId));
+  context.cancel(timerKey("rebalance", group.groupId, memberId));
 }

@@ -6,7 +6,7 @@ import {
   isReconciled,
   type PartitionEpochs,
 } from "../shard/consumer-group.ts";
-import { type PartitionKey, topicIdOf } from "../shard/partition-keys.ts";
+import type { PartitionKey } from "../shard/partition-keys.ts";
 import type { GroupUpdate } from "./group-update.ts";
 
 /** The part of a member's request that drives its reconciliation. */
@@ -98,11 +98,8 @@ function subscribedOnly(
 ): Set<PartitionKey> {
   const { topicNames, regex } = must(group.members.get(memberId), "member must be in the group");
   const matched = group.resolvedRegexes.get(regex)?.topics;
-  const { topicsById } = context.topics.image();
-  return new Set(
-    [...partitions].filter((key) => {
-      const name = topicsById.get(topicIdOf(key))?.name;
-      return name !== undefined && (topicNames.has(name) || matched?.has(name) === true);
-    }),
+  return context.topics.filter(
+    partitions,
+    (name) => topicNames.has(name) || matched?.has(name) === true,
   );
 }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { RegexResolvedCommand } from "../shard/commands.ts";
 import type { ConsumerGroup, ConsumerMember } from "../shard/consumer-group.ts";
+import type { ModernGroup, ModernMember } from "../shard/modern-group.ts";
 import type { GroupUpdate } from "./group-update.ts";
 import { bumpGroupEpoch, checkSubscribedTopics, selectAssignor } from "./target-assignment.ts";
 
@@ -35,7 +36,7 @@ export function updateMember(
   if (hasNewRegex) deleteUnusedRegex(update, old.regex);
   // An unresolved regular expression bumps the epoch later, when its topics are known.
   if (hasNewNames || hasNewAssignor || (hasNewRegex && !isUnresolved(group, member.regex))) {
-    checkSubscriptionCount(group);
+    checkConsumerSubscriptions(group);
     bumpGroupEpoch(update);
   } else {
     checkSubscribedTopics(update);
@@ -82,7 +83,7 @@ export function storeResolvedRegex(
   if (!group.subscribedRegexes.has(regex)) return;
   const old = group.resolvedRegexes.get(regex);
   update.write({ kind: "regex", regex, value: { topics, version, timestampMs: context.nowMs } });
-  checkSubscriptionCount(group);
+  checkConsumerSubscriptions(group);
   // A new expression that matches nothing may have replaced one whose partitions need a new owner.
   const needsAssignment =
     old === undefined
@@ -111,11 +112,21 @@ function hasSubscriberWithTarget(group: ConsumerGroup, regex: string): boolean {
   );
 }
 
-function checkSubscriptionCount(group: ConsumerGroup): void {
+function checkConsumerSubscriptions(group: ConsumerGroup): void {
+  checkSubscriptionCount(
+    group,
+    ({ topicNames, regex }) =>
+      topicNames.size + (group.resolvedRegexes.get(regex)?.topics.size ?? 0),
+  );
+}
+
+/** Throws KafkaError GROUP_MAX_SIZE_REACHED if a group exceeds MAX_GROUP_SUBSCRIPTIONS. */
+export function checkSubscriptionCount<Member extends ModernMember>(
+  group: ModernGroup<Member>,
+  topicCountOf: (member: Member) => number,
+): void {
   let count = 0;
-  for (const [, { topicNames, regex }] of group.members.entries()) {
-    count += topicNames.size + (group.resolvedRegexes.get(regex)?.topics.size ?? 0);
-  }
+  for (const [, member] of group.members.entries()) count += topicCountOf(member);
   if (count <= MAX_GROUP_SUBSCRIPTIONS) return;
   throw new KafkaError(
     "GROUP_MAX_SIZE_REACHED",

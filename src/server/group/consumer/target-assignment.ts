@@ -5,7 +5,8 @@ import { assignRanges } from "../assignors/range.ts";
 import { assignUniformly } from "../assignors/uniform.ts";
 import type { ConsumerMember } from "../shard/consumer-group.ts";
 import type { AssignorName } from "../shard/consumer-options.ts";
-import type { GroupUpdate } from "./group-update.ts";
+import type { PartitionKey } from "../shard/partition-keys.ts";
+import type { GroupUpdate, ModernUpdate } from "./group-update.ts";
 
 const ASSIGNORS: Readonly<Record<AssignorName, Assignor>> = {
   uniform: assignUniformly,
@@ -16,15 +17,15 @@ const ASSIGNORS: Readonly<Record<AssignorName, Assignor>> = {
 const LATE_HEARTBEAT_MS = 500;
 
 /** Starts a new group epoch, which makes the target assignment stale. */
-export function bumpGroupEpoch(update: GroupUpdate): void {
+export function bumpGroupEpoch(update: ModernUpdate): void {
   const { group, context } = update;
   const metadataHash = context.topics.hash(group.subscribedTopics.keys());
-  update.write({ kind: "consumerGroup", value: { epoch: group.groupEpoch + 1, metadataHash } });
+  update.write({ kind: "epoch", value: { epoch: group.groupEpoch + 1, metadataHash } });
   group.checkedTopicsVersion.set(context.topics.version());
 }
 
 /** Bumps the group epoch if a subscribed topic was created, deleted or has gained partitions. */
-export function checkSubscribedTopics(update: GroupUpdate): void {
+export function checkSubscribedTopics(update: ModernUpdate): void {
   const { group, context } = update;
   const version = context.topics.version();
   if (group.checkedTopicsVersion.get() === version) return;
@@ -33,24 +34,33 @@ export function checkSubscribedTopics(update: GroupUpdate): void {
   if (metadataHash !== group.metadata.get().metadataHash) bumpGroupEpoch(update);
 }
 
-/**
- * Computes a new target assignment if the current one is stale, at most once per assignment
- * interval (KIP-1263). `callerId` is the member whose request is being handled.
- */
-export function refreshTargetAssignment(update: GroupUpdate, callerId: string): void {
-  const { group, context } = update;
-  if (group.assignmentEpoch >= group.groupEpoch) return;
+/** Whether the target assignment is stale, and at least one assignment interval old (KIP-1263). */
+export function isAssignmentDue({ group, context }: ModernUpdate, intervalMs: number): boolean {
+  if (group.assignmentEpoch >= group.groupEpoch) return false;
   const { assignmentTimestamp } = group.targetMetadata.get();
   // The previous coordinator's clock may have been ahead of this one.
-  const ageMs = Math.abs(context.nowMs - assignmentTimestamp);
-  if (assignmentTimestamp > 0 && ageMs < update.timingMs("assignment.interval.ms")) return;
+  return assignmentTimestamp <= 0 || Math.abs(context.nowMs - assignmentTimestamp) >= intervalMs;
+}
 
+/** Computes a new target assignment if one is due. `callerId` is the member whose request is being handled. */
+export function refreshTargetAssignment(update: GroupUpdate, callerId: string): void {
+  const { group, context } = update;
+  if (!isAssignmentDue(update, update.timingMs("assignment.interval.ms"))) return;
   const members = update.switches.ignoresHeartbeatOrder
     ? [...group.members.entries()]
     : byNextHeartbeat(update, callerId);
   const assign = ASSIGNORS[selectAssignor(members, context.options.consumer.assignors)];
   const assignable = members.map(([memberId, member]) => toAssignable(update, memberId, member));
-  for (const [memberId, target] of assign(assignable)) {
+  writeTargetAssignment(update, assign(assignable));
+}
+
+/** Makes the partitions of each member the target assignment of the group epoch. */
+export function writeTargetAssignment(
+  update: ModernUpdate,
+  targets: ReadonlyMap<string, ReadonlySet<PartitionKey>>,
+): void {
+  const { group, context } = update;
+  for (const [memberId, target] of targets) {
     if (isDeepStrictEqual(target, group.targetAssignments.get(memberId))) continue;
     update.write({ kind: "targetAssignment", memberId, value: target });
   }

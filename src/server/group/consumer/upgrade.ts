@@ -69,7 +69,7 @@ function upgrade(update: GroupUpdate, classic: ClassicGroup): void {
     epoch,
   );
   const metadataHash = context.topics.hash(group.subscribedTopics.keys());
-  update.write({ kind: "consumerGroup", value: { epoch, metadataHash } });
+  update.write({ kind: "epoch", value: { epoch, metadataHash } });
   update.write({
     kind: "targetMetadata",
     value: { assignmentEpoch: epoch, assignmentTimestamp: 0 },

@@ -13,12 +13,15 @@ import type {
   TimerChange,
   TransactionalAppend,
 } from "../../coordinator/core.ts";
+import type { ShareGroupConfig } from "../../config/share-group-config.ts";
+import type { ConfigImage } from "../../metadata/image.ts";
 import type { GroupCommand, GroupResponses } from "./commands.ts";
 import type { ConsumerProtocolOptions } from "./consumer-options.ts";
 import type { GroupRecord } from "./records.ts";
+import type { StateOperation } from "./share-group.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
-/** The broker configs that govern consumer groups. */
+/** The broker configs that govern groups. */
 export interface GroupOptions {
   /** `group.min.session.timeout.ms` */
   readonly minSessionTimeoutMs: number;
@@ -37,13 +40,20 @@ export interface GroupOptions {
   /** `offsets.retention.check.interval.ms` */
   readonly offsetsRetentionCheckIntervalMs: number;
   readonly consumer: ConsumerProtocolOptions;
+  readonly share: {
+    /** `group.share.max.size` */
+    readonly maxSize: number;
+    /** `group.share.initialize.retry.interval.ms` */
+    readonly initializeRetryIntervalMs: number;
+    readonly configOf: (groupConfig: ConfigImage) => ShareGroupConfig;
+  };
 }
 
 type TimerKind = "session" | "join" | "sync" | "rebalance";
 
 /**
  * The context of one group command. It provides the config and current time, and collects the
- * command's records, replies and timer changes.
+ * command's records, replies, effects and timer changes.
  */
 export class GroupCommandContext {
   readonly options: GroupOptions;
@@ -51,6 +61,7 @@ export class GroupCommandContext {
   readonly nowMs: number;
   readonly ticket: number | null;
   readonly records: GroupRecord[] = [];
+  readonly effects: StateOperation[] = [];
   readonly #replies: Reply[] = [];
   readonly #timers: TimerChange<GroupCommand>[] = [];
   transaction: TransactionalAppend | undefined;
@@ -63,12 +74,12 @@ export class GroupCommandContext {
     this.ticket = handleContext.ticket;
   }
 
-  result(): CoordinatorResult<GroupCommand, GroupRecord> {
+  result(): CoordinatorResult<GroupCommand, GroupRecord, StateOperation> {
     return {
       records: this.records,
       transaction: this.transaction,
       replies: this.#replies,
-      effects: [],
+      effects: this.effects,
       timers: this.#timers,
       onRejected: this.onRejected,
     };

@@ -1,6 +1,6 @@
 import type { Uuid } from "../../../base/ids.ts";
 import type { WideInt64 } from "../../../base/int64.ts";
-import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
+import type { ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type {
   HeartbeatRequest,
   HeartbeatResponse,
@@ -17,7 +17,13 @@ import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from "../../../protocol/messages/68-consumer-group-heartbeat.ts";
+import type {
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from "../../../protocol/messages/76-share-group-heartbeat.ts";
 import type { TransactionMarker } from "../../transaction/contract.ts";
+import type { PartitionKey } from "./partition-keys.ts";
+import type { StateOperation } from "./share-group.ts";
 
 /** The API version, client id and host of the client that sent a group request. */
 export interface Caller {
@@ -70,7 +76,53 @@ export interface RegexResolvedCommand {
   readonly version: number;
 }
 
-/** A membership request of the classic protocol. Groups of both types serve these. */
+/** A valid ShareGroupHeartbeat request. */
+export interface ShareHeartbeatCommand {
+  readonly kind: "shareHeartbeat";
+  readonly request: ShareGroupHeartbeatRequest;
+  readonly caller: Caller;
+}
+
+export type ShareHeartbeatResult = Omit<
+  ShareGroupHeartbeatResponse,
+  "throttleTimeMs" | "errorCode" | "errorMessage"
+>;
+
+export interface AlterShareOffsetsCommand {
+  readonly kind: "alterShareOffsets";
+  readonly groupId: string;
+  readonly startOffsets: ReadonlyMap<PartitionKey, number>;
+}
+
+export interface DeleteShareOffsetsCommand {
+  readonly kind: "deleteShareOffsets";
+  readonly groupId: string;
+  readonly topicNames: ReadonlySet<string>;
+}
+
+/** The share coordinator's error, or null, for each partition whose state it was asked to change. */
+export type StateOutcome = ReadonlyMap<PartitionKey, KafkaError | null>;
+
+/** Reports that all calls of an operation have settled. */
+export interface StateChangedCommand {
+  readonly kind: "shareStateChanged";
+  readonly groupId: string;
+  readonly operation: StateOperation;
+  readonly outcome: StateOutcome;
+}
+
+export type ShareCommand =
+  | ShareHeartbeatCommand
+  | AlterShareOffsetsCommand
+  | DeleteShareOffsetsCommand
+  | StateChangedCommand
+  | {
+      readonly kind: "forgetShareTopics";
+      readonly groupId: string;
+      readonly topicIds: ReadonlySet<Uuid>;
+    };
+
+/** A membership request of the classic protocol. Consumer groups serve these too. */
 export type ClassicCommand = JoinCommand | SyncCommand | HeartbeatCommand | LeaveCommand;
 
 export interface LeavingMember {
@@ -133,8 +185,8 @@ export interface OffsetToCommit {
 }
 
 /**
- * Deletes a group. The response is true once the group is gone, or false if offsets remain and the
- * command must be repeated.
+ * Deletes a group. The response is true once the group is gone, and otherwise the command must be
+ * repeated: it is false if offsets remain, or the outcome of deleting a share group's state.
  */
 export interface DeleteGroupCommand {
   readonly kind: "deleteGroup";
@@ -230,6 +282,7 @@ export interface SweepRound {
 }
 
 export type GroupCommand =
+  | ShareCommand
   | ClassicCommand
   | ConsumerHeartbeatCommand
   | RegexResolvedCommand
@@ -249,12 +302,15 @@ export interface GroupResponses {
   readonly leave: readonly LeaveResult[];
   readonly consumerHeartbeat: ConsumerHeartbeatResult;
   readonly regexResolved: null;
+  readonly shareHeartbeat: ShareHeartbeatResult;
+  readonly alterShareOffsets: StateOutcome;
+  readonly deleteShareOffsets: StateOutcome;
   /** One error code per offset, in order. */
   readonly commit: readonly number[];
   /** One error code per offset, in order. */
   readonly transactionalCommit: readonly number[];
   readonly completeTransaction: null;
   readonly fetch: readonly TopicOffsets[];
-  readonly deleteGroup: boolean;
+  readonly deleteGroup: boolean | StateOutcome;
   readonly deleteOffsets: readonly number[];
 }

@@ -14,12 +14,11 @@ import {
   type ConsumerGroupChange,
   type ConsumerMember,
   type CurrentAssignment,
-  type GroupMetadata,
   MEMBER_STATES,
   type PartitionEpochs,
   type ResolvedRegex,
-  type TargetMetadata,
 } from "./consumer-group.ts";
+import type { GroupMetadata, TargetMetadata } from "./modern-group.ts";
 import {
   type PartitionKey,
   partitionKey,
@@ -67,22 +66,8 @@ const MEMBER = recordCodec({
   load: loadMember,
 });
 
-const TARGET_METADATA = recordCodec({
-  keyType: 6,
-  key: schemas.consumerGroupTargetAssignmentMetadataKey,
-  value: schemas.consumerGroupTargetAssignmentMetadataValue,
-  store: (value: TargetMetadata) => value,
-  load: ({ assignmentEpoch, assignmentTimestamp }) => ({ assignmentEpoch, assignmentTimestamp }),
-});
-
-const TARGET_ASSIGNMENT = recordCodec({
-  keyType: 7,
-  key: schemas.consumerGroupTargetAssignmentMemberKey,
-  value: schemas.consumerGroupTargetAssignmentMemberValue,
-  store: (target: ReadonlySet<PartitionKey>) => ({ topicPartitions: toTopicPartitions(target) }),
-  load: ({ topicPartitions }): ReadonlySet<PartitionKey> =>
-    new Set(toPartitionKeys(topicPartitions)),
-});
+const TARGET_METADATA = targetMetadataCodec(6);
+const TARGET_ASSIGNMENT = targetAssignmentCodec(7);
 
 const CURRENT_ASSIGNMENT = recordCodec({
   keyType: 8,
@@ -123,7 +108,7 @@ const REGEX = recordCodec({
 
 export function encodeConsumerGroupRecord(record: ConsumerGroupRecord): KeyValue {
   switch (record.kind) {
-    case "consumerGroup":
+    case "epoch":
       return GROUP.encode(record, record.value);
     case "partitionMetadata": {
       const schema = schemas.consumerGroupPartitionMetadataKey;
@@ -149,7 +134,7 @@ export function encodeConsumerGroupRecord(record: ConsumerGroupRecord): KeyValue
 export function decodeConsumerGroupRecord(record: KeyValue): ConsumerGroupRecord | null {
   switch (keyTypeOf(record.key)) {
     case GROUP.keyType:
-      return { kind: "consumerGroup", ...GROUP.decode(record) };
+      return { kind: "epoch", ...GROUP.decode(record) };
     case MEMBER.keyType:
       return { kind: "member", ...MEMBER.decode(record) };
     case TARGET_METADATA.keyType:
@@ -167,7 +152,30 @@ export function decodeConsumerGroupRecord(record: KeyValue): ConsumerGroupRecord
   }
 }
 
-function recordCodec<Key extends Message, Stored extends Message, Value>(
+/** The codec of a target assignment's metadata. Consumer and share groups differ in its key type only. */
+export function targetMetadataCodec(keyType: number) {
+  return recordCodec({
+    keyType,
+    key: schemas.consumerGroupTargetAssignmentMetadataKey,
+    value: schemas.consumerGroupTargetAssignmentMetadataValue,
+    store: (value: TargetMetadata) => value,
+    load: ({ assignmentEpoch, assignmentTimestamp }) => ({ assignmentEpoch, assignmentTimestamp }),
+  });
+}
+
+/** The codec of a member's target assignment, for consumer and share groups. */
+export function targetAssignmentCodec(keyType: number) {
+  return recordCodec({
+    keyType,
+    key: schemas.consumerGroupTargetAssignmentMemberKey,
+    value: schemas.consumerGroupTargetAssignmentMemberValue,
+    store: (target: ReadonlySet<PartitionKey>) => ({ topicPartitions: toTopicPartitions(target) }),
+    load: ({ topicPartitions }): ReadonlySet<PartitionKey> =>
+      new Set(toPartitionKeys(topicPartitions)),
+  });
+}
+
+export function recordCodec<Key extends Message, Stored extends Message, Value>(
   format: RecordFormat<Key, Stored, Value>,
 ): {
   readonly keyType: number;

@@ -24,6 +24,11 @@ import {
   decodeConsumerGroupRecord,
   encodeConsumerGroupRecord,
 } from "./consumer-records.ts";
+import {
+  decodeShareGroupRecord,
+  encodeShareGroupRecord,
+  type ShareGroupRecord,
+} from "./share-records.ts";
 import { ALL_OFF, type Switches } from "../../config/switches.ts";
 
 /** A committed offset and its metadata, as stored in __consumer_offsets. */
@@ -45,6 +50,7 @@ export interface CommittedOffset {
 /** A record of __consumer_offsets. A null value is a tombstone. */
 export type GroupRecord =
   | ConsumerGroupRecord
+  | ShareGroupRecord
   | {
       readonly kind: "offset";
       readonly groupId: string;
@@ -96,6 +102,7 @@ export function encodeGroupRecord(record: GroupRecord, switches: Switches = ALL_
           : encodeValue(GROUP_VALUE_VERSION, groupMetadataValue, record.value),
     };
   }
+  if (record.kind === "share") return encodeShareGroupRecord(record);
   if (record.kind !== "offset") return encodeConsumerGroupRecord(record);
   const { groupId: group, topic, partitionIndex: partition, value } = record;
   return {
@@ -106,7 +113,7 @@ export function encodeGroupRecord(record: GroupRecord, switches: Switches = ALL_
 
 /**
  * Decodes a __consumer_offsets record. Returns null for unsupported key types, such as those of
- * share and streams groups. Throws KafkaError CORRUPT_MESSAGE if the record is malformed.
+ * streams groups. Throws KafkaError CORRUPT_MESSAGE if the record is malformed.
  */
 export function decodeGroupRecord(key: Buffer, value: Buffer | null): GroupRecord | null {
   try {
@@ -121,7 +128,7 @@ export function decodeGroupRecord(key: Buffer, value: Buffer | null): GroupRecor
           value: value === null ? null : decodeValue(groupMetadataValue, value),
         };
       default:
-        return decodeConsumerGroupRecord({ key, value });
+        return decodeConsumerGroupRecord({ key, value }) ?? decodeShareGroupRecord({ key, value });
     }
   } catch (cause) {
     if (!(cause instanceof ProtocolError)) throw cause;

@@ -8,6 +8,7 @@ import {
 } from "./classic-group.ts";
 import type { ConsumerGroupRecord } from "./consumer-records.ts";
 import type { GroupRecord } from "./records.ts";
+import type { ShareGroupRecord } from "./share-records.ts";
 import type { GroupsState } from "./state.ts";
 
 /**
@@ -35,6 +36,8 @@ export function replayGroupRecord(
 ): void {
   if (record.kind === "group") {
     replayClassicGroup(state, record.groupId, record.value);
+  } else if (record.kind === "share") {
+    replayShareGroup(state, record);
   } else if (record.kind !== "offset") {
     replayConsumerGroup(state, record);
   } else if (record.value === null) {
@@ -56,8 +59,7 @@ function replayClassicGroup(
     state.groups.delete(groupId);
     return;
   }
-  // Compaction may have removed the tombstone of the consumer group that this group replaced.
-  state.consumerGroups.delete(groupId);
+  if (!state.groups.has(groupId)) state.releaseGroupId(groupId);
   state.groups.set(groupId, groupOf(groupId, value));
 }
 
@@ -65,7 +67,7 @@ function replayConsumerGroup(state: GroupsState, record: ConsumerGroupRecord): v
   const { groupId } = record;
   if (record.value !== null) {
     state.ensureConsumerGroup(groupId).apply(record);
-  } else if (record.kind === "consumerGroup") {
+  } else if (record.kind === "epoch") {
     state.consumerGroups.delete(groupId);
     // The classic group that inherits the offsets may have no record until its first rebalance.
     if (state.hasOffsets(groupId)) ensureGroup(state, groupId);
@@ -74,9 +76,16 @@ function replayConsumerGroup(state: GroupsState, record: ConsumerGroupRecord): v
   }
 }
 
+function replayShareGroup(state: GroupsState, { groupId, change }: ShareGroupRecord): void {
+  if (change.value !== null) state.ensureShareGroup(groupId).apply(change);
+  else if (change.kind === "epoch") state.shareGroups.delete(groupId);
+  else state.shareGroups.get(groupId)?.apply(change);
+}
+
 /** Creates a simple group for offsets that have no group, so that they are listed and expire. */
 function ensureGroup(state: GroupsState, groupId: string): void {
   if (state.findGroup(groupId) === undefined) {
+    state.releaseGroupId(groupId);
     state.groups.set(groupId, GroupDraft.create(groupId, null));
   }
 }

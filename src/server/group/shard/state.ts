@@ -1,6 +1,7 @@
 import type { ClassicGroup } from "./classic-group.ts";
 import { ConsumerGroup } from "./consumer-group.ts";
 import type { CommittedOffset } from "./records.ts";
+import { ShareGroup } from "./share-group.ts";
 import { TimelineMap, type Timeline } from "../../coordinator/timeline.ts";
 
 /** Identifies a group's offset for one partition. It is the key of the offset's records. */
@@ -33,9 +34,10 @@ const NO_PENDING_OFFSETS: readonly PendingOffset[] = [];
  */
 export class GroupsState {
   readonly #timeline: Timeline;
-  /** The classic groups. A group id is never in both this table and `consumerGroups`. */
+  /** The classic groups. A group id is in at most one of the three tables of groups. */
   readonly groups: TimelineMap<string, ClassicGroup>;
   readonly consumerGroups: TimelineMap<string, ConsumerGroup>;
+  readonly shareGroups: TimelineMap<string, ShareGroup>;
   readonly offsets: OffsetTable<CommittedOffset>;
   /** The pending offsets of each key in log order, at most one per producer. Never an empty list. */
   readonly pendingOffsets: OffsetTable<readonly PendingOffset[]>;
@@ -46,25 +48,48 @@ export class GroupsState {
     this.#timeline = timeline;
     this.groups = new TimelineMap(timeline);
     this.consumerGroups = new TimelineMap(timeline);
+    this.shareGroups = new TimelineMap(timeline);
     this.offsets = new TimelineMap(timeline);
     this.pendingOffsets = new TimelineMap(timeline);
     this.#keysByProducer = new TimelineMap(timeline);
   }
 
-  /** Returns the group with this id, of either type. */
+  /** Returns the group with this id, if it is of a type that commits offsets. */
   findGroup(groupId: string): ClassicGroup | ConsumerGroup | undefined {
     return this.groups.get(groupId) ?? this.consumerGroups.get(groupId);
   }
 
-  /** Returns a consumer group. If necessary it is created, in place of any classic group. */
+  /** Returns a consumer group. If necessary it is created, in place of any other group. */
   ensureConsumerGroup(groupId: string): ConsumerGroup {
     let group = this.consumerGroups.get(groupId);
     if (group === undefined) {
       group = new ConsumerGroup(groupId, this.#timeline);
+      this.releaseGroupId(groupId);
       this.consumerGroups.set(groupId, group);
-      this.groups.delete(groupId);
     }
     return group;
+  }
+
+  /** Returns a share group. If necessary it is created, in place of any other group. */
+  ensureShareGroup(groupId: string): ShareGroup {
+    let group = this.shareGroups.get(groupId);
+    if (group === undefined) {
+      group = new ShareGroup(groupId, this.#timeline);
+      this.releaseGroupId(groupId);
+      this.shareGroups.set(groupId, group);
+    }
+    return group;
+  }
+
+  /** Removes the group whose id a new group takes. Compaction may have removed its tombstone. */
+  releaseGroupId(groupId: string): void {
+    for (const table of [this.groups, this.consumerGroups, this.shareGroups]) table.delete(groupId);
+  }
+
+  /** Whether a group of any type had this id at the last commit. */
+  hasCommittedGroup(groupId: string): boolean {
+    const tables = [this.groups, this.consumerGroups, this.shareGroups];
+    return tables.some((table) => table.getCommitted(groupId) !== undefined);
   }
 
   pending({ groupId, topic, partitionIndex }: OffsetKey): readonly PendingOffset[] {

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../metadata/image.ts";
+import { type PartitionKey, topicIdOf } from "./partition-keys.ts";
 
 /** The group coordinator's view of the cluster metadata. */
 export class TopicCatalog {
@@ -29,6 +30,17 @@ export class TopicCatalog {
     const { topicsByName } = this.image();
     return Array.from(names, (name) => topicsByName.get(name)).filter(
       (topic) => topic !== undefined,
+    );
+  }
+
+  /** Returns those of the partitions whose topic exists and has a name that `accepts` holds for. */
+  filter(keys: Iterable<PartitionKey>, accepts: (name: string) => boolean): Set<PartitionKey> {
+    const { topicsById } = this.image();
+    return new Set(
+      [...keys].filter((key) => {
+        const name = topicsById.get(topicIdOf(key))?.name;
+        return name !== undefined && accepts(name);
+      }),
     );
   }
 

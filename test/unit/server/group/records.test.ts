@@ -153,7 +153,7 @@ describe("__consumer_offsets records", () => {
   });
 
   test("ignores keys of other types and rejects malformed ones", () => {
-    expect(decodeGroupRecord(Buffer.from([0, 11, 0, 0]), null)).toBeNull();
+    expect(decodeGroupRecord(Buffer.from([0, 17, 0, 0]), null)).toBeNull();
     expect(decodeGroupRecord(Buffer.alloc(0), null)).toBeNull();
     expect(() => decodeGroupRecord(Buffer.from([0, 2, 0, 9]), null)).toThrow(KafkaError);
   });

@@ -5,6 +5,11 @@ import {
   findCoordinatorHandler,
   type FindCoordinatorDeps,
 } from "../../../../../src/server/api/handlers/10-find-coordinator.ts";
+import {
+  coordinatorKeyOf,
+  shareStatePartitionOf,
+} from "../../../../../src/server/share/state/partitioning.ts";
+import { idOf } from "../../group/support/consumer-world.ts";
 import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.ts";
 
 function openHandler(overrides: Partial<FindCoordinatorDeps> = {}) {
@@ -97,7 +102,21 @@ test("returns the leader of a transactional id's partition of __transaction_stat
   expect(created).toEqual(["__transaction_state"]);
 });
 
-test("rejects share groups and unknown key types as invalid", async () => {
+test("returns the leader of a share partition's partition of __share_group_state from version 6", async () => {
+  const { call, created } = openHandler();
+  const key = { groupId: "a:b", topicId: idOf("topic"), partitionIndex: 7 };
+  const [tooOld] = await call(5, 2, coordinatorKeyOf(key));
+  expect(errorName(tooOld!.errorCode)).toBe("INVALID_REQUEST");
+  for (const malformed of ["", "group", ` :${key.topicId}:0`, `group:${key.topicId}:x`]) {
+    expect(errorName((await call(6, 2, malformed))[0]!.errorCode)).toBe("INVALID_REQUEST");
+  }
+  expect(created).toEqual([]);
+  expect(await call(6, 2, coordinatorKeyOf(key))).toMatchObject([
+    { errorCode: 0, nodeId: shareStatePartitionOf(key, 50), host: "PLAINTEXT.__share_group_state" },
+  ]);
+});
+
+test("rejects a malformed topic id and unknown key types as invalid", async () => {
   const { call } = openHandler();
   for (const keyType of [2, 9, -1]) {
     const [found] = await call(6, keyType, "group:topic:0");

@@ -28,6 +28,7 @@ import type {
 import { MemoryLog } from "./memory-log.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { ALL_OFF } from "../../../../../src/server/config/switches.ts";
+import { FakePersister } from "../../group/support/fake-persister.ts";
 
 const CONSUMER_TIMING = {
   "heartbeat.interval.ms": 5_000,
@@ -55,6 +56,23 @@ export const OPTIONS: GroupCoordinatorOptions = {
     allowsDowngrade: true,
     regexRefreshIntervalMs: 600_000,
     timingMs: (name) => CONSUMER_TIMING[name],
+  },
+  share: {
+    maxSize: 200,
+    initializeRetryIntervalMs: 30_000,
+    configOf: () => ({
+      assignmentIntervalMs: 0,
+      heartbeatIntervalMs: 5_000,
+      sessionTimeoutMs: 45_000,
+      deliveryCountLimit: 5,
+      maxRecordLocks: 2_000,
+      lockDurationMs: 30_000,
+      autoOffsetReset: "latest",
+      isReadCommitted: false,
+      allowsRenew: true,
+      deadLetterTopic: null,
+      copiesDeadLetters: false,
+    }),
   },
 };
 
@@ -111,6 +129,7 @@ export class GroupWorld {
   readonly clock = new ManualClock({ polls: "manual" });
   readonly log: MemoryLog;
   readonly coordinator: GroupCoordinator;
+  readonly persister = new FakePersister();
   partitionCount: number | null = 1;
   image: MetadataImage = EMPTY_IMAGE;
   /** Verifies transactional commits. By default it accepts all of them. */
@@ -126,6 +145,7 @@ export class GroupWorld {
         offload: OFFLOAD,
         partitionCount: () => this.partitionCount,
         image: () => this.image,
+        sharePersister: this.persister,
       },
       { ...OPTIONS, ...options },
     );

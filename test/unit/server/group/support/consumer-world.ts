@@ -46,13 +46,19 @@ export class ConsumerWorld extends GroupWorld {
     const topics = Object.entries(partitionCounts).map(([name, length]) => ({
       name,
       topicId: idOf(name),
-      // The coordinator only counts partitions.
-      partitions: Array.from({ length }, () => ({}) as PartitionImage),
+      // The coordinator reads nothing else of a partition.
+      partitions: Array.from(
+        { length },
+        (_, partitionIndex) => ({ partitionIndex }) as PartitionImage,
+      ),
     }));
     this.image = {
       ...this.image,
       offset: this.image.offset + 2,
-      features: new Map([["group.version", 1]]),
+      features: new Map([
+        ["group.version", 1],
+        ["share.version", 2],
+      ]),
       topicsByName: new Map(topics.map((topic) => [topic.name, topic])),
       topicsById: new Map(topics.map((topic) => [topic.topicId, topic])),
     };
