@@ -22,6 +22,7 @@ import type { Labels, MetricsText } from "./text.ts";
 import { topicMetrics } from "./topics.ts";
 import type { ClientQuotas } from "../quota/client-quotas.ts";
 import { quotaMetrics } from "./quotas.ts";
+import { shareMetrics, type ShareMetricsSource } from "./shares.ts";
 import { transactionMetrics } from "./transactions.ts";
 import { authenticationMetrics } from "./authentication.ts";
 
@@ -42,6 +43,7 @@ export interface BrokerMetricsParts extends ReplicaMetricsParts {
   readonly quotas: ClientQuotas;
   readonly listeners: Listeners;
   readonly transactions: Pick<TransactionCoordinator, "stats">;
+  readonly shares: ShareMetricsSource;
   readonly verifications: Readonly<VerificationStats>;
   /** The durations of the fsyncs of all partitions' logs. */
   readonly flushTimes: TimeHistogram;
@@ -111,6 +113,7 @@ export class BrokerMetrics {
     authenticationMetrics(text, this.#parts.listeners.sasl);
     transactionMetrics(text, this.#parts.transactions.stats());
     writeVerifications(text, this.#parts.verifications);
+    shareMetrics(text, this.#parts.shares);
   }
 
   async #traffic(text: MetricsText, slice: TimeSlice): Promise<void> {

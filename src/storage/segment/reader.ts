@@ -118,7 +118,9 @@ async function locateAndRead(
     const maxBytes = Math.min(Math.max(options.maxBytes, 0), MAX_READ_BYTES);
     const reader = new BatchReader(view.file, context.pool, range);
     try {
-      await reader.fill(maxBytes + slackBytes);
+      // A share fetch has just looked up the batch at which it ends, often far short of `maxBytes`.
+      const limitBytes = (segment.hints.get(options.limitOffset) ?? Infinity) - range.position;
+      await reader.fill(Math.min(maxBytes + slackBytes, Math.max(limitBytes, 0)));
       if (entryOffset !== null) reader.expect(entryOffset);
       if (!(await reader.findOffset(offset, maxBytes))) return null;
       const result = await takeBatches(reader, { ...options, maxBytes });

@@ -50,6 +50,8 @@ export class SharePartitionManager {
     reject: 0,
     renew: 0,
     expired: 0,
+    deadLettered: 0,
+    dropped: 0,
   };
   readonly #dependencies: Omit<ShareManagerDependencies, "logger"> & SharePartitionDependencies;
   readonly #config: BrokerValues;

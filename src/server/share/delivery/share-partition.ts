@@ -20,8 +20,11 @@ import { type Change, type DeliveryRules, SharePartitionCore } from "../partitio
 import { type Lock, type Offsets, sizeOf } from "../partition/ranges.ts";
 import { readEndOf, readOffsets, resetOffsetOf } from "./log-reads.ts";
 
-/** The numbers of offsets that members have acknowledged, and whose locks have expired. */
-export type ShareCounters = Record<AcknowledgeType | "expired", number>;
+/** The numbers of offsets that were acknowledged, lost their locks, and did or did not reach a dead-letter topic. */
+export type ShareCounters = Record<
+  AcknowledgeType | "expired" | "deadLettered" | "dropped",
+  number
+>;
 
 export interface SharePartitionDependencies {
   readonly clock: Clock;
@@ -310,13 +313,15 @@ export class SharePartition implements PartitionWatcher {
 
   /** As in Kafka, the records are archived even if their dead letters cannot be written. */
   async #archive(core: SharePartitionCore, letters: DeadLetters): Promise<void> {
-    const { writeDeadLetters, logger, isClosed } = this.#dependencies;
+    const { writeDeadLetters, logger, isClosed, counters } = this.#dependencies;
     try {
       await writeDeadLetters(this.key, letters);
+      counters.deadLettered += sizeOf(letters);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       // The records are stored as archiving, so the next leader writes them.
       if (!this.replica.isServing || isClosed()) return;
+      counters.dropped += sizeOf(letters);
       logger.warn(
         { ...this.key, ...letters, error },
         "Dropping records of a share group, because they could not be written to its dead-letter topic",

@@ -30,6 +30,10 @@ export class FakeContext implements RequestContext {
     this.#callbacks.push(callback);
   }
 
+  onDisconnect(callback: () => void): void {
+    this.#callbacks.push(callback);
+  }
+
   close(): void {
     for (const callback of this.#callbacks) callback();
   }
