@@ -1,5 +1,6 @@
 import { must } from "../base/assert.ts";
 import type { Uuid } from "../base/ids.ts";
+import type { MemoryBudget } from "../base/memory-budget.ts";
 import type { Ports } from "../base/ports.ts";
 import type { TimerQueue } from "../base/timer-queue.ts";
 import { SHARE_GROUP_STATE_TOPIC } from "../protocol/topic-names.ts";
@@ -17,9 +18,10 @@ import type { NodeMetadata } from "./node-metadata.ts";
 import { openCallPeers } from "./peers/call-peers.ts";
 import { SHARE_CALLS } from "./peers/share-calls.ts";
 import { UNRESTRICTED } from "./security/acl/access.ts";
-import type { SharePersister, WriteDeadLetters } from "./share/contract.ts";
+import type { SharePersister } from "./share/contract.ts";
 import { deadLetterAppender } from "./share/dead-letters/appender.ts";
 import { deadLetterWriter } from "./share/dead-letters/writer.ts";
+import { SharePartitionManager } from "./share/delivery/manager.ts";
 import { Retries } from "./share/retries.ts";
 import { ShareCoordinator } from "./share/state/coordinator.ts";
 import { CoordinatorPersister } from "./share/state/persister.ts";
@@ -30,6 +32,7 @@ export interface NodeSharesDependencies extends Pick<NodeMetadata, "metadata" | 
   readonly timers: TimerQueue;
   readonly replicas: ReplicaManager;
   readonly topicConfigs: TopicConfigs;
+  readonly memory: MemoryBudget;
   /** Registers a cleanup action. The node runs them in reverse order when it closes. */
   readonly onClose: (close: () => Promise<void> | void) => void;
 }
@@ -38,7 +41,7 @@ export interface NodeSharesDependencies extends Pick<NodeMetadata, "metadata" | 
 export interface NodeShares {
   readonly shareCoordinator: ShareCoordinator;
   readonly sharePersister: SharePersister;
-  readonly writeDeadLetters: WriteDeadLetters;
+  readonly shares: SharePartitionManager;
   /** Asks the partitions' leaders for their high watermarks, from which a share group's lag follows. */
   readonly highWatermarks: (
     image: MetadataImage,
@@ -49,12 +52,12 @@ export interface NodeShares {
 /** Timeout for creating a dead-letter topic. It is long enough to outlast a controller election. */
 const CREATION_TIMEOUT_MS = 10_000;
 
-/** Creates the share coordinator and the writer of dead letters, and connects them to the other brokers. */
+/** Creates the share coordinator and the manager of share partitions, and connects them to the other brokers. */
 export function openNodeShares(
   dependencies: NodeSharesDependencies,
   config: BrokerConfig,
 ): NodeShares {
-  const { metadata, peers, replicas, timers, topicConfigs, onClose } = dependencies;
+  const { metadata, peers, replicas, timers, topicConfigs, memory, onClose } = dependencies;
   const { clock, logger, offload } = dependencies.ports;
   const image = (): MetadataImage => metadata.image;
   const nodeId = config["node.id"];
@@ -73,7 +76,7 @@ export function openNodeShares(
     appendDeadLetters: deadLetterAppender(replicas, new ClientBatches({ clock, offload })),
   });
   onClose(close);
-  const sharePersister = new CoordinatorPersister({
+  const persister = new CoordinatorPersister({
     clock,
     retries,
     image,
@@ -91,9 +94,14 @@ export function openNodeShares(
     logOf: ({ topicId, partitionIndex }) => replicas.replica(topicId, partitionIndex)?.log ?? null,
     send: (leader, request) => peerOf(leader).appendDeadLetters(request),
   });
+  const shares = new SharePartitionManager(
+    { clock, logger, offload, timers, memory, replicas, image, persister, writeDeadLetters },
+    config,
+  );
+  onClose(() => shares.close());
   const highWatermarks: NodeShares["highWatermarks"] = (...query) =>
     fetchHighWatermarks({ nodeId, clock, replicas, peers }, ...query);
-  return { shareCoordinator, sharePersister, writeDeadLetters, highWatermarks };
+  return { shareCoordinator, sharePersister: persister, shares, highWatermarks };
 }
 
 async function createTopic(metadata: MetadataManager, topic: CreatableTopic) {

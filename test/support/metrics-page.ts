@@ -46,6 +46,11 @@ const SECTIONS: readonly (readonly [title: string, pattern: RegExp, text: string
     /^kafka_(topic_|broker)/,
     "These are kafka_exporter's. A partition's leader reports the partition. The unfenced broker with the lowest id reports\nthe rest, including the partitions that have no leader.",
   ],
+  [
+    "Share groups",
+    /share/,
+    "Each broker reports on its own sessions, and on the partitions that it leads.",
+  ],
   ["Transactions", /transaction|txn/, "Each broker reports on its own coordinator and writes."],
   [
     "Process",

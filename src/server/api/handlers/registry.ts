@@ -71,6 +71,8 @@ import { listConfigResourcesHandler } from "./74-list-config-resources.ts";
 import { describeTopicPartitionsHandler } from "./75-describe-topic-partitions.ts";
 import { shareGroupHeartbeatHandler } from "./76-share-group-heartbeat.ts";
 import { shareGroupDescribeHandler } from "./77-share-group-describe.ts";
+import { shareFetchHandler } from "./78-share-fetch.ts";
+import { shareAcknowledgeHandler } from "./79-share-acknowledge.ts";
 import { addRaftVoterHandler } from "./80-add-raft-voter.ts";
 import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
 import {
@@ -80,6 +82,7 @@ import {
 import { alterShareGroupOffsetsHandler } from "./91-alter-share-group-offsets.ts";
 import { deleteShareGroupOffsetsHandler } from "./92-delete-share-group-offsets.ts";
 import type { SharePersister } from "../../share/contract.ts";
+import type { SharePartitionManager } from "../../share/delivery/manager.ts";
 import type { LeaderLookup } from "./leader-hints.ts";
 import { AutoTopicCreation } from "../../lifecycle/auto-topic-creation.ts";
 import { SUPPORTED_FEATURES } from "../../controller/core/controller.ts";
@@ -115,6 +118,7 @@ export interface HandlerDependencies extends Pick<ProduceDependencies, "onRespon
   readonly producerIds: ProducerIdManager;
   readonly coordinator: GroupCoordinator;
   readonly sharePersister: SharePersister;
+  readonly shares: SharePartitionManager;
   readonly highWatermarks: DescribeShareOffsetsDeps["highWatermarks"];
   readonly transactions: TransactionCoordinator;
   readonly logs: LogManager;
@@ -185,6 +189,7 @@ function dataHandlers(
   {
     replicas,
     fetchSessions,
+    shares,
     metadata,
     verifier,
     writeTxnMarkers,
@@ -200,6 +205,12 @@ function dataHandlers(
   const isRackAware = config["replica.selector.class"] === RACK_AWARE_SELECTOR;
   const followerChoice = (consumer: ConsumerLocation): ReplicaSelector | undefined =>
     isRackAware ? rackAwareSelector(metadata.image, config["node.id"], consumer) : undefined;
+  const shareParts = {
+    shares,
+    leaderOf,
+    image: () => metadata.pendingImage,
+    nodeId: replicas.nodeId,
+  };
   return [
     produceHandler({
       onResponseWithheld,
@@ -218,6 +229,8 @@ function dataHandlers(
         sendsPartialBatches: switchesOf(config).sendsPartialBatches,
       },
     ),
+    shareFetchHandler({ ...shareParts, clock, fetchMaxBytes: config["fetch.max.bytes"] }),
+    shareAcknowledgeHandler(shareParts),
     listOffsetsHandler({ replicas, offload }),
     deleteRecordsHandler({ replicas }),
     writeTxnMarkersHandler({ writeTxnMarkers }),
