@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { summaryOf } from "../../../../../src/audit/report/summary/summary.ts";
 import { runChecks } from "../../../../../src/audit/checks/audit.ts";
 import { filterTopics } from "../../../../../src/timeline/topic-filter.ts";
 import { PipelineRun } from "../support/pipeline-run.ts";
@@ -20,7 +19,7 @@ test("an audit that sees a share consumer is inconclusive, and names its group",
     "inconclusive",
     ["share-consumer"],
   ]);
-  expect(summaryOf(report).conclusion.headline).toContain('group "workers"');
+  expect(report.doubts[0]?.reason).toContain('group "workers"');
 });
 
 test.each([
