@@ -115,6 +115,15 @@ export const AREAS: Readonly<Record<string, readonly string[]>> = {
     "kafka.server.OffsetFetchRequestTest",
     "kafka.server.SyncGroupRequestTest",
   ],
+  share: [
+    "kafka.server.ShareFetchAcknowledgeRequestTest",
+    "kafka.server.ShareGroupDescribeRequestTest",
+    "kafka.server.ShareGroupHeartbeatRequestTest",
+    "kafka.server.ShareGroupHeartbeatRequestTest$WithAssignmentBatchingDisabledTest",
+    "org.apache.kafka.clients.consumer.ShareConsumerRackAwareTest",
+    "org.apache.kafka.clients.consumer.ShareConsumerTest",
+    "org.apache.kafka.tools.consumer.group.ShareGroupCommandTest",
+  ],
   logs: [
     "kafka.api.IncrementalAllocationProducerSendTest",
     "kafka.api.PlaintextProducerSendTest",

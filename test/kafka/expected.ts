@@ -64,6 +64,10 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
       "PlaintextConsumerTest#testClassicConsumerQuotaMetricsNotCreatedIfNoQuotasConfigured":
         "BrokerServer.metrics",
       "ProduceRequestTest#testCorruptLz4ProduceRequest": "expected: <1> but was: <0>",
+      "ShareConsumerTest#testRenewAcknowledgementInvalidStateRecord": "metric not found",
+      "ShareConsumerTest#testRenewAcknowledgementNoResultInPoll": "metric not found",
+      "ShareConsumerTest#testRenewAcknowledgementOnCommitSync": "metric not found",
+      "ShareConsumerTest#testRenewAcknowledgementOnPoll": "metric not found",
     },
   },
   otherInternals: {
@@ -79,12 +83,30 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
       "TransactionsTest#testRecoveryFromEpochOverflow": "TransactionCoordinator.transactionManager",
     },
   },
-  shareGroups: {
-    reason: "The test also expects the APIs of share groups or streams groups.",
+  shareState: {
+    reason:
+      "The test sends one of the APIs 83 to 87, which only Kafka's brokers use. Holdfast's nodes exchange share state over gRPC.",
+    tests: Object.fromEntries(
+      [
+        "InitializeShareGroupState",
+        "ReadShareGroupState",
+        "WriteShareGroupState",
+        "DeleteShareGroupState",
+        "ReadShareGroupStateSummary",
+      ].flatMap((api) =>
+        ["WithClusterAcl", "WithOperationAll", "WithoutClusterAcl"].map((acls) => [
+          `AuthorizerIntegrationTest#test${api}${acls}`,
+          "EOFException",
+        ]),
+      ),
+    ),
+  },
+  streamsGroups: {
+    reason: "The test also expects the APIs of streams groups, or the APIs 83 to 87.",
     tests: {
       "AuthorizerIntegrationTest#testAuthorizationWithTopicExisting": "EOFException",
       "AuthorizerIntegrationTest#testAuthorizationWithTopicNotExisting": "EOFException",
-      "PlaintextAdminIntegrationTest#testListGroups": "does not support the share group protocol",
+      "PlaintextAdminIntegrationTest#testListGroups": "STREAMS_GROUP_HEARTBEAT",
       "SaslApiVersionsRequestTest#testApiVersionsRequestBeforeSaslHandshakeRequest":
         "must match API keys supported by broker",
       "SaslApiVersionsRequestTest#testApiVersionsRequestWithUnsupportedVersion":
@@ -126,6 +148,8 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
     reason: "The test loads a Java class into the broker.",
     tests: {
       "ConsumerIntegrationTest#testRackAwareAssignment": "ConfigError: group.consumer.assignors",
+      "ShareConsumerRackAwareTest#testShareConsumerWithRackAwareAssignor":
+        "ConfigError: group.share.assignors",
     },
   },
   controllerListener: {
@@ -284,7 +308,7 @@ export const PASSES = {
 
 /** The reasons for which a test is not counted. Selection.java skips most of them. */
 export const SKIPS = {
-  unsupported: "The test's name or variant has share groups, streams groups or delegation tokens.",
+  unsupported: "The test's name or variant has streams groups or delegation tokens.",
   combined:
     "The second layout of a test that exists for both separate controllers and combined nodes, nearly always the latter.",
   noCluster: "The test passes, but starts no node, so it shows nothing about Holdfast.",

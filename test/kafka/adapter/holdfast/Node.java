@@ -133,7 +133,7 @@ public final class Node {
     if (formatted == null) return;
     var off = new FeatureUpdate((short) 0, FeatureUpdate.UpgradeType.SAFE_DOWNGRADE);
     Map<String, FeatureUpdate> updates =
-        Stream.of("group.version", "eligible.leader.replicas.version")
+        Stream.of("group.version", "share.version", "eligible.leader.replicas.version")
             .filter(feature -> formatted.featureLevel(feature) == 0)
             .collect(Collectors.toMap(feature -> feature, feature -> off));
     if (updates.isEmpty()) return;

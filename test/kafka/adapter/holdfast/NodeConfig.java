@@ -88,6 +88,11 @@ final class NodeConfig {
     values.put("holdfast.cluster.id", shared.clusterId());
     // Thousands of short-lived nodes would each write a reserve file.
     values.put("holdfast.log.dir.reserve.bytes", "0");
+    // These tests store no share state on Kafka, so their clusters may be too small for its topic.
+    if (values.remove("group.share.persister.class.name", "")) {
+      values.putIfAbsent("share.coordinator.state.topic.replication.factor", "1");
+      values.putIfAbsent("share.coordinator.state.topic.num.partitions", "1");
+    }
     values.computeIfPresent("listeners", (key, value) -> withPorts(value));
     values.computeIfPresent("advertised.listeners", (key, value) -> withPorts(value));
     if (!hasRole("controller")) values.put("holdfast.peer.listener", "localhost:" + Ports.next());

@@ -15,7 +15,7 @@ import org.junit.platform.engine.UniqueId;
  */
 public final class Selection implements ExecutionCondition {
   private static final Pattern UNSUPPORTED =
-      Pattern.compile("Share(?!d)|Streams?Group|Delegation|(?i:protocol ?= ?\"?streams)");
+      Pattern.compile("Streams?Group|Delegation|(?i:protocol ?= ?\"?streams)");
 
   private static final Pattern LAYOUT = Pattern.compile("Raft-(Isolated|Combined)");
 
