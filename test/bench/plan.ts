@@ -18,11 +18,13 @@ export interface Plan {
   readonly throughput: Interval;
   /** The records that the consumer reads. Both systems get the same count, because a short read is slower per byte. */
   readonly consumerRecords: number;
+  /** The records that a share group reads. */
+  readonly shareRecords: number;
   /** The share of their full numbers of repetitions that a test's operations get. */
   readonly operationsShare: number;
 }
 
-/** The published benchmark. It has to fit in half an hour on two cores. */
+/** The published benchmark. It has to fit in 40 minutes on two cores. */
 export const FULL_PLAN: Plan = {
   rounds: 3,
   warmUpPasses: { holdfast: 1, kafka: 3 },
@@ -30,6 +32,7 @@ export const FULL_PLAN: Plan = {
   latency: { unmeasuredSeconds: 5, measuredSeconds: 20 },
   throughput: { unmeasuredSeconds: 2, measuredSeconds: 6 },
   consumerRecords: 400_000,
+  shareRecords: 200_000,
   operationsShare: 1,
 };
 
@@ -41,6 +44,7 @@ export const SMOKE_PLAN: Plan = {
   latency: { unmeasuredSeconds: 0, measuredSeconds: 1 },
   throughput: { unmeasuredSeconds: 1, measuredSeconds: 1 },
   consumerRecords: 20_000,
+  shareRecords: 10_000,
   operationsShare: 0.1,
 };
 

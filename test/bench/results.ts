@@ -9,6 +9,7 @@ export const TABLES = {
   operations: "A test's operations",
   latency: "Latency at 50,000 records per second with fsync",
   throughput: "Throughput",
+  share: "Share groups",
   failover: "Failover",
 };
 

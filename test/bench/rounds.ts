@@ -12,6 +12,7 @@ import { measureLatency } from "./latency.ts";
 import { measureOperations } from "./operations.ts";
 import { alternatingRounds, type Plan } from "./plan.ts";
 import { addRound, type Metrics, type Row, type System, type Workload } from "./results.ts";
+import { measureFirstShareRecord, measureShareLatency, measureShareThroughput } from "./share.ts";
 import { measureConsumer, measureProducer } from "./throughput.ts";
 import { createTopic, deleteTopic } from "./topics.ts";
 import { installProject, measureKillTest, measureRun } from "./verdicts.ts";
@@ -26,6 +27,13 @@ const WORKLOADS = {
   fsyncProducer: { table: "throughput", workload: "Producer, with fsync" },
   producer: { table: "throughput", workload: "Producer, without fsync" },
   consumer: { table: "throughput", workload: "Consumer" },
+  firstShareRecord: {
+    table: "share",
+    workload: "From `subscribe` to the first record, on new nodes",
+  },
+  shareLatency: { table: "share", workload: "From a send to its confirmed accept" },
+  oneShareConsumer: { table: "share", workload: "One consumer" },
+  eightShareConsumers: { table: "share", workload: "Eight consumers" },
   pausedLeader: { table: "failover", workload: "The leader is paused" },
   killedLeader: { table: "failover", workload: "The leader is killed" },
 } as const satisfies Record<string, Workload>;
@@ -74,6 +82,9 @@ async function runOnNewClusters(system: System, plan: Plan, report: Report): Pro
     report(WORKLOADS.pausedLeader, await measureFailover(cluster, "SIGSTOP"));
     report(WORKLOADS.killedLeader, await measureFailover(cluster, "SIGKILL"));
   });
+  await withCluster(system, 3, async (cluster) => {
+    report(WORKLOADS.firstShareRecord, await measureFirstShareRecord(cluster));
+  });
 }
 
 async function measureStartup(cluster: Cluster, { idleSeconds }: Plan): Promise<Metrics> {
@@ -114,6 +125,13 @@ async function runOnWarmCluster(cluster: Cluster, plan: Plan, report: Report): P
   report(WORKLOADS.producer, await measureProducer(cluster, topic, throughput, consumerRecords));
   report(WORKLOADS.consumer, await measureConsumer(cluster, topic, consumerRecords));
   await deleteTopic(cluster, topic);
+
+  report(WORKLOADS.shareLatency, await measureShareLatency(cluster, plan.operationsShare));
+  report(WORKLOADS.oneShareConsumer, await measureShareThroughput(cluster, 1, plan.shareRecords));
+  report(
+    WORKLOADS.eightShareConsumers,
+    await measureShareThroughput(cluster, 8, plan.shareRecords),
+  );
 
   // An idle cluster still sends heartbeats and compiles code, which would show in the other's tail latency.
   // Pausing it would expire its broker sessions, so it gets the lowest priority instead.
