@@ -7,7 +7,7 @@ import { startConsole } from "../../support/console-client.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { outputOf } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { Containers, docker } from "./containers.ts";
+import { Containers, docker, shellIn } from "./containers.ts";
 
 const EXAMPLE = ["examples/orders.mjs", "--orders", "20"];
 
@@ -33,6 +33,26 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
       ]);
       await containers.close();
       expect(await containers.exitCodes()).toEqual([0, 0, 0]);
+    });
+  });
+
+  test("lets kafka-console-share-consumer read what kafkajs has written", async () => {
+    await Containers.with({}, async (containers) => {
+      await containers.start();
+      const producer = kafkaClient(...containers.bootstrap.split(",")).producer({
+        idempotent: true,
+      });
+      await producer.connect();
+      const values = ["one teapot", "two cups", "three spoons"];
+      const messages = values.map((value) => ({ partition: 0, value }));
+      await producer.send({ topic: "jobs", messages }).finally(() => producer.disconnect());
+      const output = await shellIn(
+        `${containers.name}-node-1-1`,
+        `at="--bootstrap-server node-1:19092 --group workers"
+        kafka-configs $at --alter --add-config share.auto.offset.reset=earliest > /dev/null
+        kafka-console-share-consumer $at --topic jobs --max-messages 3`,
+      );
+      expect(output.trimEnd().split("\n")).toEqual(values);
     });
   });
 

@@ -37,6 +37,16 @@ const COMMANDS: readonly (readonly [string, RegExp])[] = [
     /"maxOffset":19/,
   ],
   [
+    `kafka-configs ${AT} --alter --group workers --add-config share.auto.offset.reset=earliest
+    kafka-console-share-consumer ${AT} --topic orders --group workers --max-messages 20`,
+    /^1\n2\n[^]*\n9\n$/m,
+  ],
+  [`kafka-share-groups ${AT} --describe --group workers`, /^workers +orders +0 +20 +0/m],
+  [
+    `kafka-verifiable-share-consumer ${AT} --topic orders --group-id checkers --offset-reset-strategy earliest --max-messages 20`,
+    /"name":"offsets_acknowledged".*"success":true/,
+  ],
+  [
     `kafka-transactions ${AT} describe-producers --topic orders --partition 0`,
     /^\d+\s+0\s+-?\d+\s+9\s/m,
   ],
@@ -76,6 +86,10 @@ const COMMANDS: readonly (readonly [string, RegExp])[] = [
     /^5000 records sent/m,
   ],
   [`kafka-consumer-perf-test ${AT} --topic load --num-records 5000 --timeout 60000`, /, 5000, /],
+  [
+    `kafka-share-consumer-perf-test ${AT} --topic load --group workers --num-records 5000 --timeout 60000`,
+    /, 5000, /,
+  ],
   [
     `kafka-e2e-latency ${AT} --topic latency --num-records 50 --producer-acks all --record-size 100`,
     /^Avg latency: \d/m,
