@@ -42,8 +42,8 @@ export const DELIBERATE: readonly KnownDifference[] = [
 export const PENDING: readonly KnownDifference[] = [
   { row: "Unregistering a controller (KIP-1312)", cases: /^nodes\/unregister a controller/ },
   {
-    row: "Share groups, streams groups",
-    cases: /^(share|streams) groups\/|^features\/(finalized|supported) (share|streams)\.version$/,
+    row: "Streams groups",
+    cases: /^streams groups\/|^features\/(finalized|supported) streams\.version$/,
   },
   { row: "Delegation tokens", cases: /^tokens\// },
 ];

@@ -39,6 +39,7 @@ var scenarios = map[string]func(world) facts{
 	"members":      membersScenario,
 	"member":       memberScenario,
 	"static":       staticScenario,
+	"share":        shareScenario,
 	"groups":       groupsScenario,
 	"transactions": transactionsScenario,
 	"acls":         aclsScenario,

@@ -19,11 +19,7 @@ var protocols = map[string]kgo.Opt{
 // memberScenario is the group member of ../consumer-protocol/members.ts. Arguments: GROUP PROTOCOL [OUTPUT_TOPIC]
 func memberScenario(w world) facts {
 	args := os.Args[3:]
-	running, leave := context.WithCancel(context.Background())
-	go func() {
-		bufio.NewScanner(os.Stdin).Scan()
-		leave()
-	}()
+	running := untilInput()
 	options := []kgo.Opt{
 		w.seeds(), kgo.ClientID("franz"), kgo.ConsumerGroup(args[0]), kgo.ConsumeTopics(args[0]), protocols[args[1]],
 		kgo.HeartbeatInterval(200 * time.Millisecond), kgo.MetadataMinAge(200 * time.Millisecond),
@@ -40,6 +36,16 @@ func memberScenario(w world) facts {
 		consumer.PollFetches(running).EachRecord(printValue)
 	}
 	return nil
+}
+
+// untilInput returns a context that ends when the program reads a line.
+func untilInput() context.Context {
+	running, leave := context.WithCancel(context.Background())
+	go func() {
+		bufio.NewScanner(os.Stdin).Scan()
+		leave()
+	}()
+	return running
 }
 
 // copyRecords copies each poll in a transaction. The session aborts and rewinds if the group rebalances meanwhile.

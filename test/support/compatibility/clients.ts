@@ -13,6 +13,7 @@ export const FEATURES = {
     "KIP-848",
     "Consumes with the consumer protocol, and migrates from a classic group and back",
   ],
+  shareGroups: ["Share", "Accepts, releases and rejects records in a share group (KIP-932)"],
   transactions: [
     "Transactions",
     "Commits and aborts, and `read_committed` sees only what was committed",
