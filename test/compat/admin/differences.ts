@@ -42,7 +42,7 @@ export const DELIBERATE: readonly KnownDifference[] = [
 export const PENDING: readonly KnownDifference[] = [
   { row: "Unregistering a controller (KIP-1312)", cases: /^nodes\/unregister a controller/ },
   {
-    row: "Streams groups",
+    row: "Streams groups (KIP-1071)",
     cases: /^streams groups\/|^features\/(finalized|supported) streams\.version$/,
   },
   { row: "Delegation tokens", cases: /^tokens\// },
