@@ -6,7 +6,7 @@ import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { checkHello, encodeHello, type Hello } from "../../rpc/hello.ts";
 import { type CallApi, CallBatcher, type CallService, isMalformed, MAX_CALLS } from "./calls.ts";
-import { type TransactionCall, TransactionCalls } from "./transactions.generated.ts";
+import { type Call, Calls } from "./calls.generated.ts";
 
 export interface CallClientDependencies {
   readonly service: Pick<CallService<unknown>, "method" | "timeoutMs">;
@@ -20,7 +20,7 @@ export interface CallClientDependencies {
 }
 
 interface PendingCall {
-  readonly call: TransactionCall;
+  readonly call: Call;
   readonly resolve: (body: Buffer) => void;
   readonly reject: (error: KafkaError) => void;
   readonly timer: Timer;
@@ -74,7 +74,7 @@ export class CallClient {
     }
   }
 
-  #send(call: TransactionCall): Promise<Buffer> {
+  #send(call: Call): Promise<Buffer> {
     if (this.#isClosed) throw this.#networkError("this node is shutting down");
     if (this.#pending.size >= MAX_CALLS) throw this.#networkError("too many requests are pending");
     this.#stream ??= this.#connect();
@@ -117,7 +117,7 @@ export class CallClient {
 
   #onMessage(message: Buffer): void {
     try {
-      for (const { correlationId, body } of TransactionCalls.decode(message).calls) {
+      for (const { correlationId, body } of Calls.decode(message).calls) {
         const pending = this.#pending.get(correlationId);
         this.#pending.delete(correlationId);
         pending?.timer.cancel();

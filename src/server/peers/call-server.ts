@@ -2,14 +2,14 @@ import type { Clock } from "../../base/clock.ts";
 import type { RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
 import { checkHello, encodeHello, type Hello } from "../../rpc/hello.ts";
 import { CallBatcher, isMalformed, MAX_CALLS } from "./calls.ts";
-import { type TransactionCall, TransactionCalls } from "./transactions.generated.ts";
+import { type Call, Calls } from "./calls.generated.ts";
 
 export interface CallServerDependencies {
   readonly clock: Pick<Clock, "afterPoll">;
   /** Returns this node's current handshake. */
   readonly hello: () => Hello;
   /** See `CallService.execute`. */
-  readonly execute: (call: TransactionCall) => Promise<Buffer>;
+  readonly execute: (call: Call) => Promise<Buffer>;
 }
 
 /** Max bytes of responses queued for a broker that keeps sending requests without reading. */
@@ -56,7 +56,7 @@ export class CallServer {
       if (!isMalformed(error)) throw error;
       drop();
     };
-    const start = (call: TransactionCall): void => {
+    const start = (call: Call): void => {
       inFlightCount += 1;
       void this.#dependencies.execute(call).then((body) => {
         inFlightCount -= 1;
@@ -66,7 +66,7 @@ export class CallServer {
     return {
       onMessage: (message) => {
         try {
-          const { calls } = TransactionCalls.decode(message);
+          const { calls } = Calls.decode(message);
           const isOverloaded =
             inFlightCount + calls.length > MAX_CALLS || stream.queuedBytes > MAX_QUEUED_BYTES;
           if (isOverloaded) drop();

@@ -4,7 +4,7 @@ import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
-import { type TransactionCall, TransactionCalls } from "./transactions.generated.ts";
+import { type Call, Calls } from "./calls.generated.ts";
 
 /** The key and the schemas of one kind of call. */
 export interface CallApi<Req extends Message, Res extends Message> {
@@ -35,7 +35,7 @@ export interface CallService<Peer> {
   /** Returns the peer that sends its requests with `send`. */
   remote(send: SendCall): Peer;
   /** Starts a request and returns its encoded response. Throws ProtocolError if it is malformed. */
-  execute(local: Peer, call: TransactionCall): Promise<Buffer>;
+  execute(local: Peer, call: Call): Promise<Buffer>;
 }
 
 /** Max requests in flight on one stream. */
@@ -47,7 +47,7 @@ const MAX_BATCH_BYTES = 64 * 1024;
 export class CallBatcher {
   readonly #clock: Pick<Clock, "afterPoll">;
   readonly #stream: RpcStream;
-  #calls: TransactionCall[] = [];
+  #calls: Call[] = [];
   #bodyBytes = 0;
 
   constructor(clock: Pick<Clock, "afterPoll">, stream: RpcStream) {
@@ -55,7 +55,7 @@ export class CallBatcher {
     this.#stream = stream;
   }
 
-  add(call: TransactionCall): void {
+  add(call: Call): void {
     if (this.#calls.length === 0) this.#clock.afterPoll(() => this.#flush());
     this.#calls.push(call);
     this.#bodyBytes += call.body.length;
@@ -64,7 +64,7 @@ export class CallBatcher {
 
   #flush(): void {
     if (this.#calls.length === 0) return;
-    this.#stream.send(TransactionCalls.encode({ calls: this.#calls }));
+    this.#stream.send(Calls.encode({ calls: this.#calls }));
     this.#calls = [];
     this.#bodyBytes = 0;
   }
@@ -73,7 +73,7 @@ export class CallBatcher {
 /** Decodes a request, passes it to `handle`, and encodes the response. */
 export function respond<Req extends Message, Res extends Message>(
   api: CallApi<Req, Res>,
-  { apiVersion, body }: TransactionCall,
+  { apiVersion, body }: Call,
   handle: (request: Infer<Req>) => Promise<Encodable<Res>>,
 ): Promise<Buffer> {
   const request = codecFor(api.request, apiVersion).decode(body);
@@ -81,7 +81,7 @@ export function respond<Req extends Message, Res extends Message>(
 }
 
 /** Returns the error for a request that its service does not have. */
-export function unsupportedCall({ apiKey, apiVersion }: TransactionCall): ProtocolError {
+export function unsupportedCall({ apiKey, apiVersion }: Call): ProtocolError {
   return new ProtocolError("malformed", `Unsupported API ${apiKey} v${apiVersion}`);
 }
 

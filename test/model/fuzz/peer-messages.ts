@@ -30,8 +30,9 @@ import type { MetadataImage } from "../../../src/server/metadata/image.ts";
 import { CONTROL_SERVICE, encodeControlRequest } from "../../../src/server/peers/control-codec.ts";
 import { ProbeRequest } from "../../../src/server/peers/control.generated.ts";
 import { INDIRECT_PROBE_SERVICE } from "../../../src/server/peers/reachability.ts";
+import { SHARE_APIS, SHARES_SERVICE } from "../../../src/server/peers/share-calls.ts";
 import { TRANSACTIONS_SERVICE } from "../../../src/server/peers/transaction-calls.ts";
-import { TransactionCalls } from "../../../src/server/peers/transactions.generated.ts";
+import { Calls } from "../../../src/server/peers/calls.generated.ts";
 import { CLUSTER_ID, PEER_PORT } from "../../../src/sim/cluster/plan.ts";
 import { pick } from "./mutate.ts";
 
@@ -71,7 +72,11 @@ export class PeerMessages {
       case INDIRECT_PROBE_SERVICE:
         return this.#probeRequest();
       case TRANSACTIONS_SERVICE:
-        return this.#transactionCalls();
+        return this.#calls(
+          pick<Api>(this.#random, [APIS.addPartitionsToTxn, APIS.writeTxnMarkers]),
+        );
+      case SHARES_SERVICE:
+        return this.#calls({ ...pick(this.#random, Object.values(SHARE_APIS)), maxVersion: 0 });
       case REPLICATION_SERVICE:
         return this.#followerMessage(partition);
       case LOG_ENDS_SERVICE:
@@ -195,14 +200,13 @@ export class PeerMessages {
     return ProbeRequest.encode({ hello });
   }
 
-  #transactionCalls(): Buffer {
-    const api = pick<Api>(this.#random, [APIS.addPartitionsToTxn, APIS.writeTxnMarkers]);
+  #calls(api: Pick<Api, "key" | "request" | "maxVersion">): Buffer {
     const request = this.#value(planMessage(api.request, api.maxVersion, "shipped"));
     // The value follows the request's schema, which TypeScript cannot see.
     const body = codecFor(api.request, api.maxVersion).encode(request as never);
     const apiVersion = this.#near(api.maxVersion);
     const topicIds = Array.from({ length: this.#below(3) }, () => uuidToBytes(this.#topicId()));
-    return TransactionCalls.encode({
+    return Calls.encode({
       calls: [{ correlationId: 1, apiKey: api.key, apiVersion, body, topicIds }],
     });
   }

@@ -124,6 +124,7 @@ describe("the controller port", { timeout: 120_000 }, () => {
     ["control requests", (service: string) => service === CONTROL_SERVICE],
     ["replication messages", (service: string) => service.includes("Replication")],
     ["transaction requests", (service: string) => service.includes("Transactions")],
+    ["share requests", (service: string) => service.includes("Shares")],
   ])("under %s that claim to come from a voter", (name, isTarget) => {
     test.each(RUNS)("lets no node crash or fail to restart (%s run)", async (run) => {
       const random = new SeededRandom(`${name} ${run}`);

@@ -13,7 +13,7 @@ import {
   TRANSACTION_CALLS,
   TRANSACTIONS_SERVICE,
 } from "../../../../src/server/peers/transaction-calls.ts";
-import { TransactionCalls } from "../../../../src/server/peers/transactions.generated.ts";
+import { Calls } from "../../../../src/server/peers/calls.generated.ts";
 import type { TransactionPeer } from "../../../../src/server/transaction/contract.ts";
 import { SimNodes } from "../../../support/sim-nodes.ts";
 
@@ -186,7 +186,7 @@ describe("the transactions stream", () => {
     const calls = [{ correlationId: 1, body: Buffer.alloc(0), topicIds: [], ...fields }];
     dependencies.rpc
       .open(ADDRESS, TRANSACTIONS_SERVICE, encodeHello(helloOf(2)), listener)
-      .send(TransactionCalls.encode({ calls }));
+      .send(Calls.encode({ calls }));
     await nodes.runFor(1_000);
     expect(ends).toHaveLength(1);
   });
