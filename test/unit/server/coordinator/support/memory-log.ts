@@ -18,7 +18,7 @@ interface Waiter {
 export class MemoryLog implements CoordinatorLog {
   leaderEpoch = 0;
   readonly writer = this;
-  readonly startOffset = 0;
+  startOffset = 0;
   highWatermark = 0;
   readonly batches: Buffer[] = [];
   /** If false, the high watermark advances only when `commit` is called. */
