@@ -13,7 +13,9 @@ import type {
   SharePartitionKey,
   SharePersister,
   ShareState,
+  WriteDeadLetters,
 } from "../../../src/server/share/contract.ts";
+import { deadLetterWriter } from "../../../src/server/share/dead-letters/writer.ts";
 import { NO_STATE } from "../../../src/server/share/state/requests.ts";
 import { SimClient } from "../../../src/sim/clients/client.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
@@ -23,6 +25,7 @@ import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 vi.mock("../../../src/server/node-shares.ts", { spy: true });
+vi.mock("../../../src/server/share/dead-letters/writer.ts", { spy: true });
 
 const STATE = { topic: "__share_group_state", partitionIndex: 0 };
 const LETTERS = { topic: "dlq.orders", partitionIndex: 0 };
@@ -165,7 +168,7 @@ describe("dead letters", { timeout: 120_000 }, () => {
     play({ topics, config: DURABLE }, async (world, key) => {
       await prepareGroup(world, key);
       world.node(2).kill();
-      await sharesOf(1).writeDeadLetters(key, range);
+      await writerOf(1)(key, range);
       expect(await committedLettersOf(world)).toEqual(["b", "c"]);
     }));
 
@@ -174,7 +177,7 @@ describe("dead letters", { timeout: 120_000 }, () => {
       { nodes: ONE_NODE, config: { "errors.deadletterqueue.auto.create.topics.enable": "true" } },
       async (world, key) => {
         await prepareGroup(world, key);
-        await sharesOf(1).writeDeadLetters(key, range);
+        await writerOf(1)(key, range);
         expect(await committedLettersOf(world)).toEqual(["b", "c"]);
       },
     ));
@@ -191,7 +194,7 @@ describe("dead letters", { timeout: 120_000 }, () => {
       async (world, key) => {
         await prepareGroup(world, key);
         // The records have no keys.
-        expect(await errorOf(sharesOf(1).writeDeadLetters(key, range))).toBe("INVALID_RECORD");
+        expect(await errorOf(writerOf(1)(key, range))).toBe("INVALID_RECORD");
       },
     ));
 });
@@ -211,7 +214,7 @@ async function play(
     ...plan,
     config: { "share.coordinator.state.topic.num.partitions": "1", ...plan.config },
   });
-  vi.mocked(openNodeShares).mockClear();
+  vi.clearAllMocks();
   await runScript(world, random, () => {
     const { topicId } = world.reference.image.topicsByName.get(PARTITION.topic)!;
     return script(world, { groupId: "workers", topicId, partitionIndex: 0 });
@@ -223,6 +226,12 @@ function sharesOf(nodeId: number): NodeShares {
   const { calls, results } = vi.mocked(openNodeShares).mock;
   return results[calls.findLastIndex(([, config]) => config["node.id"] === nodeId)]!
     .value as NodeShares;
+}
+
+function writerOf(nodeId: number): WriteDeadLetters {
+  const { calls, results } = vi.mocked(deadLetterWriter).mock;
+  return results[calls.findLastIndex(([{ config }]) => config["node.id"] === nodeId)]!
+    .value as WriteDeadLetters;
 }
 
 function persisterOf(nodeId: number): SharePersister {
