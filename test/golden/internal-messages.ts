@@ -7,8 +7,24 @@ import * as headers from "../../src/protocol/messages/internal/headers.ts";
 import * as principal from "./schemas/principal.ts";
 import * as producerState from "../../src/protocol/messages/internal/producer-state.ts";
 import * as raftControlRecords from "../../src/protocol/messages/internal/raft-control-records.ts";
+import * as shareGroup from "../../src/protocol/messages/internal/share-group.ts";
+import { shareSnapshotKey, shareSnapshotValue, shareUpdateKey, shareUpdateValue } from "../../src/protocol/messages/internal/share-state.ts";
 import * as transactionLog from "../../src/protocol/messages/internal/transaction-log.ts";
 import type { Message } from "../../src/protocol/codec/schema.ts";
+
+/** The records of share groups that the broker encodes with a consumer group's schema, each with its own record type. */
+const SHARED_SCHEMAS = (
+  [
+    ["MemberMetadataKey", 10, consumerGroup.consumerGroupMemberMetadataKey],
+    ["MetadataKey", 11, consumerGroup.consumerGroupMetadataKey],
+    ["TargetAssignmentMetadataKey", 12, consumerGroup.consumerGroupMetadataKey],
+    ["TargetAssignmentMetadataValue", 12, consumerGroup.consumerGroupTargetAssignmentMetadataValue],
+    ["TargetAssignmentMemberKey", 13, consumerGroup.consumerGroupMemberMetadataKey],
+    ["TargetAssignmentMemberValue", 13, consumerGroup.consumerGroupTargetAssignmentMemberValue],
+    ["CurrentMemberAssignmentKey", 14, consumerGroup.consumerGroupMemberMetadataKey],
+    ["StatePartitionMetadataKey", 15, consumerGroup.consumerGroupMetadataKey],
+  ] as const
+).map(([name, apiKey, schema]): Message => ({ ...schema, name: `ShareGroup${name}`, apiKey }));
 
 /** Every internal message that has golden vectors. */
 export const INTERNAL_MESSAGES: readonly Message[] = [
@@ -21,6 +37,9 @@ export const INTERNAL_MESSAGES: readonly Message[] = [
   principal,
   producerState,
   raftControlRecords,
+  shareGroup,
+  [shareSnapshotKey, shareSnapshotValue, shareUpdateKey, shareUpdateValue],
+  SHARED_SCHEMAS,
   transactionLog,
 ].flatMap((module) => Object.values<Message>(module));
 

@@ -21,25 +21,16 @@ interface NamedVector extends Vector {
 test.each(["headers", "consumer-protocol", "internal-records"])(
   "%s: all versions match byte for byte, with and without their prefix",
   (file) => {
-    const skipped = new Map<string, number>();
     const counts = { checked: 0, rejected: 0 };
     for (const [name, vectors] of grouped(readVectors<NamedVector>(file), (one) => one.name)) {
       const message = internalMessage(name);
-      if (message === undefined) {
-        // Only share groups and streams groups are unsupported; no other message may be missing.
-        expect(name).toMatch(/^(Share|Streams)/);
-        skipped.set(
-          `${name}, used by share or streams groups, which are unsupported`,
-          vectors.length,
-        );
-        continue;
-      }
+      if (message === undefined) throw new Error(`The internal message ${name} has no schema`);
       counts.rejected += checkVectors(message, vectors);
       counts.checked += vectors.length;
       for (const vector of vectors) checkPrefixed(vector);
     }
     expect(counts.checked).toBeGreaterThan(0);
-    report(file, counts, skipped);
+    report(file, counts, new Map());
   },
 );
 

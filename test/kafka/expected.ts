@@ -64,10 +64,6 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
       "PlaintextConsumerTest#testClassicConsumerQuotaMetricsNotCreatedIfNoQuotasConfigured":
         "BrokerServer.metrics",
       "ProduceRequestTest#testCorruptLz4ProduceRequest": "expected: <1> but was: <0>",
-      "ShareConsumerTest#testRenewAcknowledgementInvalidStateRecord": "metric not found",
-      "ShareConsumerTest#testRenewAcknowledgementNoResultInPoll": "metric not found",
-      "ShareConsumerTest#testRenewAcknowledgementOnCommitSync": "metric not found",
-      "ShareConsumerTest#testRenewAcknowledgementOnPoll": "metric not found",
     },
   },
   otherInternals: {

@@ -59,11 +59,12 @@ const CALLS = {
   producerIdExpirationMs: (nodeKey: string) =>
     nodes.get(nodeKey)!.config["producer.id.expiration.ms"],
 
-  /** Returns the value of a metric that has no labels. */
-  async metric(nodeKey: string, name: string): Promise<number> {
-    const text = new MetricsText(name);
+  /** Returns the value of a series, such as `name` or `name{label="value"}`. */
+  async metric(nodeKey: string, series: string): Promise<number> {
+    const text = new MetricsText(series.split("{")[0]);
     await nodes.get(nodeKey)!.writeMetrics(text);
-    return Number(text.toBuffer().toString().trim().split(" ").at(-1));
+    const lines = text.toBuffer().toString().split("\n");
+    return Number(lines.find((line) => line.startsWith(`${series} `))!.slice(series.length));
   },
 
   roll: (nodeKey: string, topic: string, partitionIndex: number) =>

@@ -207,14 +207,14 @@ export const KAFKA_SWITCHES = {
     on: "It also keeps the regex",
   },
   sendsAssignmentOnce: {
-    situation: "A KIP-848 member has not confirmed its assignment",
+    situation: "A KIP-848 member has not confirmed its assignment, or a share group's member has missed a response",
     off: "Every response repeats it",
     on: "Only the response to a full request repeats it",
   },
   keepsHeartbeatInterval: {
-    situation: "A KIP-848 member waits for partitions",
-    off: "Its heartbeat interval drops to 500 ms",
-    on: "It keeps its heartbeat interval",
+    situation: "A member of a KIP-848 group or a share group waits for partitions",
+    off: "Its heartbeat interval drops to 500 ms. While a share group's partitions are initialized, it starts at 100 ms, and they are then assigned at once",
+    on: "It keeps its heartbeat interval, so a new share group with `share.auto.offset.reset=latest` skips the records of its first 5 seconds",
   },
   throttlesRegexesPerGroup: {
     situation: "A KIP-848 group gets a new regex, or the topics change",

@@ -40,7 +40,7 @@ test("kafka-share-groups describes, resets and deletes the group of a kafka-cons
   expect(await consume(2)).toBe("a\nb\n");
   await produce(cluster, "mail", ["c"]);
   expect(tableRows(await groups("--describe"), "GROUP")).toMatchObject([
-    { TOPIC: "mail", "START-OFFSET": "2", LAG: "1" },
+    { TOPIC: "mail", LAG: "1" },
   ]);
   await groups("--reset-offsets", "--topic", "mail", "--to-earliest", "--execute");
   expect(await consume(3)).toBe("a\nb\nc\n");

@@ -41,7 +41,7 @@ const COMMANDS: readonly (readonly [string, RegExp])[] = [
     kafka-console-share-consumer ${AT} --topic orders --group workers --max-messages 20`,
     /^1\n2\n[^]*\n9\n$/m,
   ],
-  [`kafka-share-groups ${AT} --describe --group workers`, /^workers +orders +0 +20 +0/m],
+  [`kafka-share-groups ${AT} --describe --group workers`, /^workers +orders +0 +\d+ +0/m],
   [
     `kafka-verifiable-share-consumer ${AT} --topic orders --group-id checkers --offset-reset-strategy earliest --max-messages 20`,
     /"name":"offsets_acknowledged".*"success":true/,

@@ -92,7 +92,7 @@ public final class Node {
     Host.call("start", key, config.translate(), config.security.listenerPrincipals());
     state = BrokerState.RUNNING;
     RunningTest.current().hasCluster = true;
-    if (config.hasRole("controller")) ServerViews.publishUncleanElections(this);
+    ServerViews.publishMeters(this);
     if (config.hasRole("broker")) maybeDisableFeatures();
   }
 

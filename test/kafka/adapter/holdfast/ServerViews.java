@@ -55,21 +55,35 @@ public final class ServerViews {
         .invoke(server.getClass(), method, args, returnType);
   }
 
-  /** Registers the one JMX metric that the tests of replication read. */
-  static void publishUncleanElections(Node controller) throws Exception {
-    String metric = "kafka_controller_controllerstats_uncleanleaderelections_total";
+  /** Registers the JMX metrics that the tests of replication and of share groups read. */
+  static void publishMeters(Node node) throws Exception {
+    if (node.config.hasRole("controller")) {
+      publishMeter(
+          node,
+          new MetricName("kafka.controller", "ControllerStats", "UncleanLeaderElectionsPerSec"),
+          "kafka_controller_controllerstats_uncleanleaderelections_total");
+    }
+    if (node.config.hasRole("broker")) {
+      String name = "RecordAcknowledgementsPerSec";
+      String bean = "kafka.server:type=ShareGroupMetrics,name=" + name + ",ackType=Renew";
+      publishMeter(
+          node,
+          new MetricName("kafka.server", "ShareGroupMetrics", name, "ackType.Renew", bean),
+          "kafka_server_sharegroupmetrics_recordacknowledgements_total{ackType=\"Renew\"}");
+    }
+  }
+
+  private static void publishMeter(Node node, MetricName name, String series) throws Exception {
     View meter =
         (method, args) ->
             switch (method) {
-              case "count" -> Host.call("metric", controller.key, metric).asLong();
+              case "count" -> Host.call("metric", node.key, series).asLong();
               case "processWith", "stop" -> null;
               default -> View.UNSUPPORTED;
             };
     Map<MetricName, Meter> metrics =
         TestUtils.fieldValue(
             KafkaYammerMetrics.defaultRegistry(), MetricsRegistry.class, "metrics");
-    var name =
-        new MetricName("kafka.controller", "ControllerStats", "UncleanLeaderElectionsPerSec");
     metrics.put(name, meter.as(Meter.class));
   }
 

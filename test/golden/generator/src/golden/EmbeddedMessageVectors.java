@@ -30,7 +30,12 @@ final class EmbeddedMessageVectors {
           "ConsumerGroupTargetAssignmentMember",
           "ConsumerGroupCurrentMemberAssignment",
           "ConsumerGroupRegularExpression",
-          "ShareGroupMetadata");
+          "ShareGroupMetadata",
+          "ShareGroupMemberMetadata",
+          "ShareGroupTargetAssignmentMetadata",
+          "ShareGroupTargetAssignmentMember",
+          "ShareGroupCurrentMemberAssignment",
+          "ShareGroupStatePartitionMetadata");
   private static final List<String> COMMON_MESSAGES =
       List.of(
           "EndTxnMarker",
