@@ -84,7 +84,11 @@ export function groupOptionsOf(config: BrokerConfig): GroupCoordinatorOptions {
     consumer: consumerProtocolOptionsOf(config),
     share: {
       maxSize: config["group.share.max.size"],
-      initializeRetryIntervalMs: config["group.share.initialize.retry.interval.ms"],
+      // A shorter interval would replace each attempt before it can succeed.
+      initializeRetryIntervalMs: Math.max(
+        config["group.share.initialize.retry.interval.ms"],
+        config["offsets.commit.timeout.ms"],
+      ),
       configOf: (overrides: ReadonlyMap<string, string>) => shareGroupConfigOf(config, overrides),
     },
     minSessionTimeoutMs: config["group.min.session.timeout.ms"],

@@ -1,9 +1,38 @@
-import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
-import { DELIVERY_STATES } from "../../../../src/server/share/contract.ts";
-import { ACKNOWLEDGE_TYPES } from "../../../../src/server/share/partition/acknowledgement.ts";
-import { SharePartitionCore } from "../../../../src/server/share/partition/core.ts";
+import { DELIVERY_STATES, type StateBatch } from "../../../../src/server/share/contract.ts";
+import {
+  ACKNOWLEDGE_TYPES,
+  type AcknowledgeType,
+} from "../../../../src/server/share/partition/acknowledgement.ts";
+import type {
+  AcquisitionLimits,
+  LogBatch,
+} from "../../../../src/server/share/partition/acquisition.ts";
+import {
+  type Change,
+  type DeliveryRules,
+  SharePartitionCore,
+} from "../../../../src/server/share/partition/core.ts";
+import type { Offsets } from "../../../../src/server/share/partition/ranges.ts";
+import { fc } from "../../../support/fast-check.ts";
+
+type Overrides = Partial<AcquisitionLimits>;
+type Acknowledging = [
+  type: AcknowledgeType,
+  firstOffset: number,
+  lastOffset: number,
+  memberId?: string,
+];
+
+interface Step {
+  kind: string;
+  member: string;
+  n: number;
+  size: number;
+  flag: boolean;
+  type: AcknowledgeType;
+}
 
 const LOCK_MS = 100;
 const LIMITS = {
@@ -15,7 +44,7 @@ const LIMITS = {
 };
 
 /** Builds a log of consecutive batches with the given numbers of records. */
-function logOf(...sizes) {
+function logOf(...sizes: number[]) {
   let next = 0;
   return sizes.map((size) => ({
     firstOffset: next,
@@ -27,12 +56,19 @@ function logOf(...sizes) {
 /** Drives a core as a share partition does. */
 class Group {
   nowMs = 0;
-  core;
-  log;
-  limits;
-  rules;
+  core: SharePartitionCore;
+  log: LogBatch[];
+  limits: AcquisitionLimits;
+  rules: DeliveryRules;
 
-  constructor(log, { stored = [], hasDeadLetterTopic = false, ...limits } = {}) {
+  constructor(
+    log: LogBatch[],
+    {
+      stored = [],
+      hasDeadLetterTopic = false,
+      ...limits
+    }: Overrides & { stored?: StateBatch[]; hasDeadLetterTopic?: boolean } = {},
+  ) {
     this.core = new SharePartitionCore(0, stored);
     this.log = log;
     this.limits = { ...LIMITS, ...limits };
@@ -40,11 +76,12 @@ class Group {
     this.rules = { deliveryCountLimit, hasDeadLetterTopic, allowsRenew: true };
   }
 
-  acquire(memberId = "a", overrides = {}) {
+  acquire(memberId = "a", overrides: Overrides = {}) {
     const limits = { ...this.limits, ...overrides };
     for (;;) {
       const wanted = this.core.offsetsToRead(limits);
-      const rest = this.log.filter(({ lastOffset }) => lastOffset >= (wanted?.firstOffset ?? 1e9));
+      if (wanted === null) return [];
+      const rest = this.log.filter(({ lastOffset }) => lastOffset >= wanted.firstOffset);
       if (rest.length === 0) return [];
       const end = rest.findIndex(({ lastOffset }) => lastOffset >= wanted.lastOffset);
       const read = { offset: wanted.firstOffset, batches: end < 0 ? rest : rest.slice(0, end + 1) };
@@ -60,12 +97,12 @@ class Group {
       .join(" ");
   }
 
-  begin(type, firstOffset, lastOffset, memberId = "a") {
+  begin(...[type, firstOffset, lastOffset, memberId = "a"]: Acknowledging) {
     const acknowledgements = [{ type, firstOffset, lastOffset }];
     return this.core.acknowledge(acknowledgements, this.lock(memberId), this.rules);
   }
 
-  acknowledge(...args) {
+  acknowledge(...args: Acknowledging) {
     return this.core.onWritten(this.begin(...args), true);
   }
 
@@ -73,12 +110,12 @@ class Group {
     return this.core.onWritten(this.core.releaseAll(memberId, this.rules), true);
   }
 
-  lock(memberId) {
+  lock(memberId: string) {
     return { memberId, expiresMs: this.nowMs + LOCK_MS };
   }
 }
 
-function errorOf(action) {
+function errorOf(action: () => unknown) {
   try {
     action();
     return null;
@@ -143,7 +180,7 @@ describe("acquisition", () => {
 });
 
 describe("acknowledgement", () => {
-  test.each([
+  test.each<[string, Acknowledging, string]>([
     ["another member's record", ["accept", 0, 0, "b"], "INVALID_RECORD_STATE"],
     ["an accepted record", ["accept", 1, 2], "INVALID_RECORD_STATE"],
     ["records past those acquired", ["accept", 3, 9], "INVALID_REQUEST"],
@@ -189,21 +226,21 @@ describe("acknowledgement", () => {
   });
 });
 
-const offsetsOf = ({ firstOffset, lastOffset }) =>
+const offsetsOf = ({ firstOffset, lastOffset }: Offsets) =>
   Array.from({ length: lastOffset - firstOffset + 1 }, (_, index) => firstOffset + index);
 
 /** Plays steps on a core, and checks them against a model that has one entry for each offset. */
 class Checked extends Group {
-  holders = new Map();
-  counts = new Map();
+  holders = new Map<number, string>();
+  counts = new Map<number, number>();
   /** The offsets whose delivery may have ended. */
-  finished = new Set();
-  writes = [];
+  finished = new Set<number>();
+  writes: Change[] = [];
 
-  checkedFetch(memberId, overrides) {
+  checkedFetch(memberId: string, overrides: Overrides) {
     const acquired = this.acquire(memberId, overrides);
     const count = acquired.flatMap(offsetsOf).length;
-    if (overrides.isRecordLimit) expect(count).toBeLessThanOrEqual(overrides.maxRecords);
+    if (overrides.isRecordLimit === true) expect(count).toBeLessThanOrEqual(overrides.maxRecords);
     for (const range of acquired) {
       expect(range.deliveryCount).toBeLessThanOrEqual(this.limits.deliveryCountLimit);
       for (const offset of offsetsOf(range)) {
@@ -217,7 +254,7 @@ class Checked extends Group {
     return acquired;
   }
 
-  step({ kind, member, n, size, flag, type }) {
+  step({ kind, member, n, size, flag, type }: Step) {
     if (kind === "fetch") {
       this.checkedFetch(member, { maxRecords: size, isRecordLimit: flag, batchSize: n % 7 });
     } else if (kind === "acknowledge") this.#acknowledge(member, n, size, type);
@@ -236,18 +273,18 @@ class Checked extends Group {
     expect(skipped).toEqual([]);
   }
 
-  finishWrite(index, isStored) {
+  finishWrite(index: number, isStored: boolean) {
     const [change] = this.writes.splice(index, 1);
     if (change === undefined) return;
     this.core.onWritten(change, isStored);
     if (isStored) this.#applied(change);
   }
 
-  batchOf(offset) {
+  batchOf(offset: number) {
     return this.log.find((each) => each.firstOffset <= offset && offset <= each.lastOffset);
   }
 
-  #acknowledge(member, n, size, type) {
+  #acknowledge(member: string, n: number, size: number, type: AcknowledgeType) {
     const first = [...this.holders.keys()][n % this.holders.size] ?? n;
     const range = { firstOffset: first, lastOffset: first + (size % 3) };
     const writing = new Set(this.writes.flatMap(({ state }) => state.batches.flatMap(offsetsOf)));
@@ -261,7 +298,7 @@ class Checked extends Group {
     expect(error === null).toBe(isValid);
   }
 
-  #applied({ state }) {
+  #applied({ state }: Change) {
     for (const batch of state.batches) {
       for (const offset of offsetsOf(batch)) {
         this.holders.delete(offset);
@@ -271,7 +308,7 @@ class Checked extends Group {
   }
 }
 
-test("any order of events gives each record one holder, passes none over, and lets the group drain", () => {
+test("any order of events gives each record one holder, passes none over, and lets the group drain", async () => {
   const batches = fc.array(
     fc.record({ size: fc.integer({ min: 1, max: 9 }), fate: fc.integer({ min: 0, max: 5 }) }),
     { minLength: 1, maxLength: 12, size: "max" },
@@ -289,7 +326,7 @@ test("any order of events gives each record one holder, passes none over, and le
     deliveryCountLimit: fc.integer({ min: 2, max: 6 }),
   });
   const steps = fc.array(step, { maxLength: 80, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(batches, limits, steps, (shapes, options, all) => {
       // Some batches are aborted, and some are removed by compaction. The last one always exists.
       const log = logOf(...shapes.map(({ size }) => size), 1)
@@ -305,7 +342,7 @@ test("any order of events gives each record one holder, passes none over, and le
       }
       const visible = log.filter(({ isHidden }) => !isHidden).flatMap(offsetsOf);
       expect(visible.filter((offset) => !group.counts.has(offset))).toEqual([]);
-      expect(group.core.startOffset).toBe(log.at(-1).lastOffset + 1);
+      expect(group.core.startOffset).toBe(log.at(-1)!.lastOffset + 1);
     }),
   );
 });

@@ -6,6 +6,8 @@ import { shareFetchHandler } from "../../../../../src/server/api/handlers/78-sha
 import { shareAcknowledgeHandler } from "../../../../../src/server/api/handlers/79-share-acknowledge.ts";
 import { resolveConfigWithoutFile } from "../../../../../src/server/config/config.ts";
 import { SharePartitionManager } from "../../../../../src/server/share/delivery/manager.ts";
+import type { ShareFetchResponse } from "../../../../../src/protocol/messages/78-share-fetch.ts";
+import type { DeadLetters, ShareState } from "../../../../../src/server/share/contract.ts";
 import { settle } from "../../../../support/manual-clock.ts";
 import { batch, Node, OTHER_TOPIC_ID, stateOf, TOPIC_ID } from "../../../replica/support.ts";
 import { call, FakeContext, NO_OFFLOAD } from "./support.ts";
@@ -13,13 +15,22 @@ import { call, FakeContext, NO_OFFLOAD } from "./support.ts";
 const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
 const LOCK_MS = 30_000;
 
+/** A batch's first offset, its last offset, and its types. */
+type Batch = [number | bigint, number | bigint, ...number[]];
+type Fields = { acknowledgements?: Batch[]; topicId?: string } & Record<string, unknown>;
+type Handlers = Record<"fetch" | "acknowledge", ReturnType<typeof shareFetchHandler>>;
+
 /** A leader of one partition, with a share coordinator that records what it is asked to store. */
 async function start({ broker = {}, group = { "share.auto.offset.reset": "earliest" } } = {}) {
   const node = new Node();
   const replica = await node.lead();
   const { clock, replicas, logger } = node;
-  const stored = { stateEpoch: 0, leaderEpoch: 0, startOffset: -1, batches: [] };
-  const coordinator = { writes: [], letters: [], respond: () => Promise.resolve() };
+  const stored = { stateEpoch: 0, leaderEpoch: 0, startOffset: -1, batches: [] as unknown[] };
+  const coordinator = {
+    writes: [] as ShareState[],
+    letters: [] as DeadLetters[],
+    respond: () => Promise.resolve(),
+  };
   const image = {
     features: new Map([["share.version", 2]]),
     topicsById: new Map([[TOPIC_ID, { name: "t", partitions: [{}] }]]),
@@ -59,28 +70,27 @@ async function start({ broker = {}, group = { "share.auto.offset.reset": "earlie
     fetch: shareFetchHandler({ ...parts, fetchMaxBytes: 1_000_000 }),
     acknowledge: shareAcknowledgeHandler(parts),
   };
-  const produce = (...batches) => {
+  const produce = (...batches: Buffer[]) => {
     for (const each of batches) replica.append(each, { requiredAcks: 1, origin: "client" });
     node.log().makeSafe();
   };
-  const member = (memberId) => new Member(handlers, memberId);
+  const member = (memberId: string) => new Member(handlers, memberId);
   return { node, replica, clock, shares, memory, coordinator, produce, member };
 }
 
 class Member {
   context = new FakeContext(2);
   epoch = 0;
-  handlers;
-  memberId;
+  handlers: Handlers;
+  memberId: string;
 
-  constructor(handlers, memberId) {
+  constructor(handlers: Handlers, memberId: string) {
     this.handlers = handlers;
     this.memberId = memberId;
     this.context.connectionId = memberId;
   }
 
-  /** `acknowledgements` are [firstOffset, lastOffset, ...types]. */
-  request(api, { acknowledgements = [], topicId = TOPIC_ID, ...fields }) {
+  request(api: keyof Handlers, { acknowledgements = [], topicId = TOPIC_ID, ...fields }: Fields) {
     const acknowledgementBatches = acknowledgements.map(
       ([firstOffset, lastOffset, ...acknowledgeTypes]) => ({
         firstOffset,
@@ -94,24 +104,24 @@ class Member {
       shareSessionEpoch: this.epoch++,
       topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
       ...fields,
-    });
+    }) as Promise<ShareFetchResponse>;
   }
 
-  fetch(fields = {}) {
+  fetch(fields: Fields = {}) {
     const limits = { maxWaitMs: 500, minBytes: 1, maxRecords: 500, batchSize: 500 };
     return this.request("fetch", { ...limits, forgottenTopicsData: [], ...fields }).then(summaryOf);
   }
 
-  acknowledge(acknowledgements, fields = {}) {
+  acknowledge(acknowledgements: Batch[], fields: Fields = {}) {
     return this.request("acknowledge", { acknowledgements, ...fields }).then(summaryOf);
   }
 }
 
 /** Returns the errors of a response, and its acquired ranges as "first-last#deliveryCount". */
-function summaryOf({ errorCode, responses }) {
-  const partition = responses[0]?.partitions[0] ?? {};
-  const errors = [errorCode, partition.errorCode, partition.acknowledgeErrorCode];
-  const ranges = (partition.acquiredRecords ?? []).map(
+function summaryOf({ errorCode, responses }: ShareFetchResponse) {
+  const partition = responses.at(0)?.partitions.at(0);
+  const errors = [errorCode, partition?.errorCode ?? 0, partition?.acknowledgeErrorCode ?? 0];
+  const ranges = (partition?.acquiredRecords ?? []).map(
     (each) => `${each.firstOffset}-${each.lastOffset}#${each.deliveryCount}`,
   );
   return [...errors.filter(Boolean).map((code) => errorName(code)), ...ranges].join(" ");
@@ -177,7 +187,7 @@ describe("a fetch", () => {
       "share.isolation.level": "read_committed",
     };
     const { node, produce, member } = await start({ group });
-    const inTransaction = (producerId) =>
+    const inTransaction = (producerId: number) =>
       batch(1, { isTransactional: true, producerId, producerEpoch: 0, baseSequence: 0 });
     produce(inTransaction(9), batch(1), inTransaction(8));
     node.log().aborted = [{ producerId: 9, firstOffset: 0, lastOffset: 5, lastStableOffset: 0 }];
@@ -194,7 +204,7 @@ test.each([
     broker: { "holdfast.profile": profile },
     group: {},
   });
-  const poll = async (consumer) => {
+  const poll = async (consumer: Member) => {
     const fetched = consumer.fetch();
     await settle();
     await clock.advance(500);
@@ -232,8 +242,12 @@ describe("an acknowledgement", () => {
     produce(batch(1));
     const a = member("a");
     await a.fetch();
-    const errors = [];
-    for (const error of ["NOT_COORDINATOR", "FENCED_LEADER_EPOCH", "FENCED_LEADER_EPOCH"]) {
+    const errors: string[] = [];
+    for (const error of [
+      "NOT_COORDINATOR",
+      "FENCED_LEADER_EPOCH",
+      "FENCED_LEADER_EPOCH",
+    ] as const) {
       coordinator.respond = () => Promise.reject(new KafkaError(error));
       errors.push(await a.acknowledge([[0, 0, ACCEPT]]));
     }
@@ -258,10 +272,10 @@ describe("an acknowledgement", () => {
     await acknowledged;
     await settle();
     expect(coordinator.letters).toMatchObject([{ firstOffset: 0, cause: "rejected" }]);
-    expect(coordinator.writes.at(-1).batches).toMatchObject([{ deliveryState: 4 }]);
+    expect(coordinator.writes.at(-1)?.batches).toMatchObject([{ deliveryState: 4 }]);
   });
 
-  test.each([
+  test.each<[string, Batch[]]>([
     ["offsets in reverse", [[1, 0, ACCEPT]]],
     [
       "batches out of order",
@@ -293,8 +307,8 @@ describe("an acknowledgement", () => {
 
 describe("a session", () => {
   test.each([
-    ["its last request", (a) => a.acknowledge([], { shareSessionEpoch: -1 })],
-    ["its connection's end", (a) => a.context.close()],
+    ["its last request", (a: Member) => a.acknowledge([], { shareSessionEpoch: -1 })],
+    ["its connection's end", (a: Member) => Promise.try(() => a.context.close())],
   ])("is closed by %s, which uses up a delivery", async (_name, close) => {
     const { produce, member, shares } = await start();
     produce(batch(2));
