@@ -23,6 +23,7 @@ Workloads:
   load          Like data, with 500 operations per second
   node          Clients produce and consume on a single node
   quorum        Clients change the metadata of 3 or 5 nodes
+  share         A share group consumes on 3 nodes, in both profiles
   transactions  Clients write and process transactions on 3 or 5 nodes`;
 
 /** Declares the options of `npm run sim`, without an action. */

@@ -5,6 +5,8 @@ import { type DataRunResult, runDataSeed } from "./workloads/data/run.ts";
 import { type GroupRunResult, runGroupSeed } from "./workloads/groups/run.ts";
 import { type NodeRunResult, runNodeSeed } from "./workloads/node/run.ts";
 import { type QuorumRunResult, runQuorumSeed } from "./workloads/quorum/run.ts";
+import { emptyCoverage } from "./workloads/share/coverage.ts";
+import { runShareSeed, type ShareRunResult } from "./workloads/share/run.ts";
 import { runTransactionSeed, type TransactionRunResult } from "./workloads/transactions/run.ts";
 import { faultCountOf, type SeedResult, type Workload } from "./run-seeds.ts";
 
@@ -98,6 +100,24 @@ const GROUPS_WORKLOAD: Workload<GroupRunResult> = {
   countsOf: ({ coverage }) => ({ handovers: coverage["partition handed over"] }),
 };
 
+/** `--workload share`: a share group consumes while its leaders and both coordinators fail. */
+const SHARE_WORKLOAD: Workload<ShareRunResult> = {
+  defaultSeeds: "1-50",
+  run: runShareSeed,
+  describe: (result) => {
+    const { plan, coverage } = result;
+    const waiver =
+      coverage["checks waived after a power loss"] > 0 ? ", waived by a power loss" : "";
+    return (
+      `${plan.profile} profile, ${plan.memberCount} members, ${result.eventCount} events, ` +
+      `${Math.round(result.virtualMs / 1000)} s, ${faultCountOf(result)} faults, ` +
+      `${coverage["record delivered"]} deliveries, ${coverage.accept} accepts${waiver}`
+    );
+  },
+  countsOf: ({ coverage }) => ({ accepts: coverage.accept }),
+  requiredCoverage: { names: Object.keys(emptyCoverage()), minSeeds: 50 },
+};
+
 /** `--workload audit`: the findings of an audit are compared with what the clients know. */
 const AUDIT_WORKLOAD: Workload<AuditRunResult> = {
   defaultSeeds: "1-50",
@@ -130,5 +150,6 @@ export const WORKLOADS: Readonly<Record<string, Workload<SeedResult>>> = {
   load: LOAD_WORKLOAD,
   node: NODE_WORKLOAD,
   quorum: QUORUM_WORKLOAD,
+  share: SHARE_WORKLOAD,
   transactions: TRANSACTIONS_WORKLOAD,
 };

@@ -19,6 +19,7 @@ const SAFE_DOWNGRADE = 2;
 const TIMEOUT_MS = 4_000;
 const PREFERRED = 0;
 const TOPIC_RESOURCE = 2;
+const GROUP_RESOURCE = 32;
 const SET_CONFIG = 0;
 
 /**
@@ -132,6 +133,21 @@ export class TopicAdmin {
     await this.#tryOnce(async (client, connection) => {
       const body = { resources, validateOnly: false };
       await client.request(connection, APIS.incrementalAlterConfigs, { version: 1, body });
+    });
+  }
+
+  /** Sets configs of a group. */
+  async configureGroup(groupId: string, config: Readonly<Record<string, string>>): Promise<void> {
+    const configs = Object.entries(config).map(([name, value]) => ({
+      name,
+      configOperation: SET_CONFIG,
+      value,
+    }));
+    const resources = [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configs }];
+    await this.#untilDone(async (client, connection) => {
+      const call = { version: 1, body: { resources, validateOnly: false } };
+      const { responses } = await client.request(connection, APIS.incrementalAlterConfigs, call);
+      return responses[0]?.errorCode === 0;
     });
   }
 

@@ -129,6 +129,18 @@ export const GROUP_RULES = {
   "assignment-converges": "without faults, every subscribed partition gets a subscribed owner",
 } as const;
 
+/** The invariants that the share workload checks in addition, by name. */
+export const SHARE_RULES = {
+  "accept-is-committed": "an accept or a reject succeeds only once the share coordinator has it",
+  "accepted-never-redelivered": "a record is not delivered after an accept or a reject succeeded",
+  "no-record-passed-over": "a share group passes a record only if it is settled, exhausted or gone",
+  "one-holder-per-record":
+    "while a partition keeps its leader, one member holds a record at a time",
+  "delivery-limit": "no delivery count exceeds the limit",
+  "dead-letters-match": "the dead letters are those of rejected and exhausted records",
+  "share-group-drains": "without faults, a share group finishes every record",
+} as const;
+
 /** The invariants that the audit workload checks in addition, by name. */
 export const AUDIT_RULES = {
   "audit-no-false-finding": "an audit reports only what has happened to the applications' records",
@@ -141,6 +153,7 @@ export type Rule =
   | keyof typeof DATA_RULES
   | keyof typeof TRANSACTION_RULES
   | keyof typeof GROUP_RULES
+  | keyof typeof SHARE_RULES
   | keyof typeof AUDIT_RULES
   | "offsets-expire-when-empty"
   | "metadata-always-fsynced"

@@ -5,12 +5,16 @@ import type { PartitionRef } from "../../../../src/sim/cluster/world.ts";
 import type { FaultSchedule } from "../../cluster/faults.ts";
 import { delayRules, slowMetadataDisk } from "./transition-faults.ts";
 
-/** Injects a short random fault into a partition's leader. `step` names what was just committed. */
+/**
+ * Injects a short random fault into a partition's leader. `step` names what was just committed.
+ * Without `hasPowerLosses`, a kill takes the place of each power loss.
+ */
 export async function strikeLeader(
   schedule: FaultSchedule,
   admin: TopicAdmin,
   partition: TopicPartition,
   step: string,
+  { hasPowerLosses = true } = {},
 ): Promise<void> {
   const { world } = schedule;
   // A short delay lets the next step be appended but not committed.
@@ -19,7 +23,8 @@ export async function strikeLeader(
   if (leader === null) return;
   const [name, strike] = schedule.pick(Object.entries(STRIKES));
   world.result.logEvent(`  ${step}: ${partition.key}, ${name}`);
-  await strike({ schedule, admin, leader, partition, forMs: schedule.below(3_000) });
+  const powerOff = (node: ClusterNode): void => (hasPowerLosses ? node.powerOff() : node.kill());
+  await strike({ schedule, admin, leader, partition, powerOff, forMs: schedule.below(3_000) });
 }
 
 interface Target {
@@ -28,13 +33,14 @@ interface Target {
   readonly partition: PartitionRef;
   readonly leader: ClusterNode;
   readonly forMs: number;
+  readonly powerOff: (node: ClusterNode) => void;
 }
 
 const STRIKES: Readonly<Record<string, (target: Target) => Promise<void>>> = {
   "leader killed": (target) => restart(target, [target.leader], (node) => node.kill()),
-  "leader powered off": (target) => restart(target, [target.leader], (node) => node.powerOff()),
+  "leader powered off": (target) => restart(target, [target.leader], target.powerOff),
   "all nodes powered off": (target) =>
-    restart(target, target.schedule.world.nodes, (node) => node.powerOff()),
+    restart(target, target.schedule.world.nodes, target.powerOff),
   "leader paused": ({ schedule, leader, forMs }) => schedule.pause(leader, 2 * forMs),
   "leader isolated": ({ schedule, leader, forMs }) => schedule.isolate(leader, 2 * forMs),
   "leader's messages delayed": delayMessages,
@@ -72,7 +78,7 @@ async function stallFollowers(target: Target): Promise<void> {
   const rules = delayRules(`${partition.topic}-${partition.partitionIndex}/**`, forMs);
   const followers = schedule.world.nodes.filter((node) => node !== leader);
   await Promise.all(followers.map((node) => schedule.injectDiskFaults(node, rules, forMs / 2)));
-  if (schedule.below(2) === 0) await restart(target, [leader], (node) => node.powerOff());
+  if (schedule.below(2) === 0) await restart(target, [leader], target.powerOff);
 }
 
 async function moveLeadership({ schedule, admin, leader, partition }: Target): Promise<void> {
