@@ -115,7 +115,7 @@ const SHARE_WORKLOAD: Workload<ShareRunResult> = {
     );
   },
   countsOf: ({ coverage }) => ({ accepts: coverage.accept }),
-  requiredCoverage: { names: Object.keys(emptyCoverage()), minSeeds: 50 },
+  requiredCoverage: { names: Object.keys(emptyCoverage()), minSeeds: 200 },
 };
 
 /** `--workload audit`: the findings of an audit are compared with what the clients know. */

@@ -86,6 +86,12 @@ export class ShareChecks {
     if (this.#plan.group.hasDeadLetters) this.#owedLetters.push(record);
   }
 
+  onWarning(text: string): void {
+    if (!text.includes("share")) return;
+    this.#world.result.logEvent(text);
+    if (text.includes("Failed to store")) this.coverage["write of the state failed"] += 1;
+  }
+
   afterEvent(): void {
     for (const watched of this.#planned) this.#observe(watched);
     for (const watched of this.#states) this.#observe(watched);

@@ -30,6 +30,7 @@ export function emptyCoverage() {
     "passed as aborted": 0,
     "passed as removed": 0,
     // From the cluster.
+    "write of the state failed": 0,
     "leader moved": 0,
     "group coordinator moved": 0,
     "share coordinator moved": 0,

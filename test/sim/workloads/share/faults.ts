@@ -1,4 +1,7 @@
-import { GROUP_METADATA_TOPIC } from "../../../../src/protocol/topic-names.ts";
+import {
+  GROUP_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+} from "../../../../src/protocol/topic-names.ts";
 import { partitionsOf } from "../../../../src/sim/clients/cluster-client.ts";
 import { type Fault, FAULTS, type FaultSchedule } from "../../cluster/faults.ts";
 import { strikeLeader } from "../data/leader-faults.ts";
@@ -13,6 +16,8 @@ export interface ShareTools extends Pick<TransitionTools, "admin" | "triggers"> 
 
 /** If the step has not come after this long, the fault strikes anyway. */
 const STEP_MS = 1_000;
+/** Longer than the 15 seconds for which a broker retries a write of the state. */
+const OUTAGE_MS = 18_000;
 const GENERAL_FAULTS = new Set(["partition", "crash at a disk call", "clean restart"]);
 
 /** The steps after which a fault strikes a leader or a coordinator, by the fault's name. */
@@ -38,8 +43,23 @@ export function shareFaults(tools: ShareTools): Readonly<Record<string, Fault>> 
   return {
     ...Object.fromEntries(Object.entries(FAULTS).filter(([name]) => GENERAL_FAULTS.has(name))),
     ...Object.fromEntries(aimed),
+    ...(plan.hasStateOutages && { "state outage": (schedule) => stopStateWrites(schedule, tools) }),
     ...(plan.removal === "DeleteRecords" && { "records deleted": deleteRecords }),
   };
+}
+
+/** Keeps the share coordinator from committing until the leader gives up its writes. Some commit later. */
+async function stopStateWrites(
+  schedule: FaultSchedule,
+  { admin, plan }: ShareTools,
+): Promise<void> {
+  const { world } = schedule;
+  await admin.setConfig(SHARE_GROUP_STATE_TOPIC, "min.insync.replicas", "3");
+  const leader = world.partitionLeader(schedule.pick(partitionsOf([plan.topic])));
+  const node = schedule.pick(world.nodes.filter((each) => each !== leader));
+  node.kill();
+  await world.sleep(OUTAGE_MS);
+  world.start(node);
 }
 
 async function strikeAfter(

@@ -72,7 +72,10 @@ class ShareMember {
       maxRecords: pick(random, [5, 20, 500, 500]),
       maxBytes: pick(random, [300, 1_000_000, 1_000_000]),
     };
-    const sessionWorld = { ...world, onStaleMetadata: () => this.#refreshMetadata() };
+    // With Java's default timeout, the member sees the errors of writes that the broker has given up.
+    const requestTimeoutMs = pick(random, [world.config.requestTimeoutMs, 30_000]);
+    const config = { ...world.config, requestTimeoutMs };
+    const sessionWorld = { ...world, config, onStaleMetadata: () => this.#refreshMetadata() };
     this.#sessions = new Map(
       world.nodes.map((node) => [node.id, new ShareSession(sessionWorld, node, options)]),
     );

@@ -25,6 +25,8 @@ export interface SharePlan extends DataPlan {
   readonly profile: "durable" | "kafka";
   /** Always true in the durable profile. The kafka profile can lose acknowledged writes to one. */
   readonly hasPowerLosses: boolean;
+  /** Whether the faults include long outages of `__share_group_state`, which double the length of a run. */
+  readonly hasStateOutages: boolean;
   /** The topic that the group consumes. */
   readonly topic: PlannedTopic;
   /** What removes records from that topic. */
@@ -64,6 +66,7 @@ export function sharePlanOf(random: Random): SharePlan {
     ...cluster,
     profile,
     hasPowerLosses: profile === "durable" || oneIn(3),
+    hasStateOutages: oneIn(2),
     nodes: DEFAULT_PLAN.nodes,
     hasSecondDisk: false,
     hasRecreatedTopics: false,

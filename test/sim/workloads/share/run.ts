@@ -70,6 +70,7 @@ class ShareScenario {
     this.#cluster = new DataCluster(world, plan, random);
     this.checks = new ShareChecks(world, plan, this.#cluster.checks);
     this.#cluster.afterEvent = () => this.checks.afterEvent();
+    world.observer = { ...world.observer, onWarning: (text) => this.checks.onWarning(text) };
     const { admin, triggers } = this.#cluster;
     const faults = shareFaults({ admin, triggers, plan, coverage: this.checks.coverage });
     const options = { faults, faultyMs: FAULTY_MS, maxGapMs: 2_500 };
