@@ -8,6 +8,7 @@ import { PLANTED_AUDIT_BUGS } from "../model/sim/planted-audit-bugs.ts";
 import { PLANTED_DATA_BUGS } from "../model/sim/planted-data-bugs.ts";
 import { PLANTED_GROUP_BUGS } from "../model/sim/planted-group-bugs.ts";
 import { PLANTED_QUORUM_BUGS } from "../model/sim/planted-quorum-bugs.ts";
+import { PLANTED_SHARE_BUGS } from "../model/sim/planted-share-bugs.ts";
 import { PLANTED_TRANSACTION_BUGS } from "../model/sim/planted-transaction-bugs.ts";
 
 // A planted bug replaces a snippet of source text. This is a unit test, so that a change to that
@@ -18,6 +19,7 @@ test.each([
   ["data workload", "src", PLANTED_DATA_BUGS],
   ["groups workload", "src", PLANTED_GROUP_BUGS],
   ["quorum workload", "src", PLANTED_QUORUM_BUGS],
+  ["share workload", "src", PLANTED_SHARE_BUGS],
   ["transactions workload", "src", PLANTED_TRANSACTION_BUGS],
   ["kill test", "src", [EARLY_ACK]],
   ["partition model", "src", PLANTED_ELECTION_BUGS],
