@@ -1,11 +1,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { GROUP_RULES, TRANSACTION_RULES } from "../../../src/sim/runtime/check-result.ts";
+import {
+  GROUP_RULES,
+  SHARE_RULES,
+  TRANSACTION_RULES,
+} from "../../../src/sim/runtime/check-result.ts";
 
 // A check passes its invariant's name to `CheckResult`, so deleting an invariant's last check removes the name from the
 // simulator's code. Whether a check can fail is for the planted bugs of test/model/sim to show.
-test.each(["Replication", "Raft and metadata", "Transactions", "KIP-848 groups"])(
+test.each(["Replication", "Raft and metadata", "Transactions", "KIP-848 groups", "Share groups"])(
   "%s: a check of the simulator names each documented invariant",
   (title) => {
     const code = simulatorCode();
@@ -18,6 +22,7 @@ test.each(["Replication", "Raft and metadata", "Transactions", "KIP-848 groups"]
 test.each([
   ["Transactions", TRANSACTION_RULES],
   ["KIP-848 groups", GROUP_RULES],
+  ["Share groups", SHARE_RULES],
 ])("%s: the page lists the invariants that the simulator declares", (title, rules) => {
   expect(documentedInvariants(title)).toEqual(Object.keys(rules));
 });
