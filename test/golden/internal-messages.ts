@@ -8,7 +8,12 @@ import * as principal from "./schemas/principal.ts";
 import * as producerState from "../../src/protocol/messages/internal/producer-state.ts";
 import * as raftControlRecords from "../../src/protocol/messages/internal/raft-control-records.ts";
 import * as shareGroup from "../../src/protocol/messages/internal/share-group.ts";
-import { shareSnapshotKey, shareSnapshotValue, shareUpdateKey, shareUpdateValue } from "../../src/protocol/messages/internal/share-state.ts";
+import {
+  shareSnapshotKey,
+  shareSnapshotValue,
+  shareUpdateKey,
+  shareUpdateValue,
+} from "../../src/protocol/messages/internal/share-state.ts";
 import * as transactionLog from "../../src/protocol/messages/internal/transaction-log.ts";
 import type { Message } from "../../src/protocol/codec/schema.ts";
 

@@ -207,7 +207,8 @@ export const KAFKA_SWITCHES = {
     on: "It also keeps the regex",
   },
   sendsAssignmentOnce: {
-    situation: "A KIP-848 member has not confirmed its assignment, or a share group's member has missed a response",
+    situation:
+      "A KIP-848 member has not confirmed its assignment, or a share group's member has missed a response",
     off: "Every response repeats it",
     on: "Only the response to a full request repeats it",
   },
