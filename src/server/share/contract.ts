@@ -45,9 +45,9 @@ export interface ShareState extends ShareStateSummary {
 }
 
 /**
- * The client of the share coordinator (Kafka's Persister). Each call finds the coordinator, creates
- * `__share_group_state` if necessary, and retries while the coordinator moves or loads. A call
- * always settles. It resolves once its effect is committed, and otherwise rejects with KafkaError,
+ * The client of the share coordinator (Kafka's Persister). Each call finds the coordinator, and
+ * retries while it moves or loads. All but `readSummary` create `__share_group_state` if necessary. A
+ * call always settles. It resolves once its effect is committed, and otherwise rejects with KafkaError,
  * and may then have taken effect.
  */
 export interface SharePersister {

@@ -60,6 +60,9 @@ export class CoordinatorPersister implements SharePersister {
   }
 
   readSummary(key: SharePartitionKey): Promise<ShareStateSummary> {
+    // A tool that only looks must not create the topic.
+    const hasTopic = this.#dependencies.image().topicsByName.has(SHARE_GROUP_STATE_TOPIC);
+    if (!hasTopic) return Promise.resolve(NO_STATE);
     return this.#call({ kind: "readSummary", key, state: NO_STATE });
   }
 
