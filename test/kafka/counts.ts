@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { CLASSES, simpleNameOf } from "./classes.ts";
 import { isUnexpectedFailure, outcomeOf, type TestResult } from "./results.ts";
 
 const COUNTS_FILE = join(import.meta.dirname, "counts.json");
@@ -13,7 +14,7 @@ export interface ClassCounts {
   readonly unexpected?: readonly string[];
 }
 
-/** Returns the counts of the recorded run, by the simple name of the class. */
+/** Returns the recorded counts, by the simple name of the class. */
 export function readCounts(): Record<string, ClassCounts> {
   return JSON.parse(readFileSync(COUNTS_FILE, "utf8")) as Record<string, ClassCounts>;
 }
@@ -27,9 +28,10 @@ export function countsOf(seconds: number, results: readonly TestResult[]): Class
   return { seconds, outcomes, ...(unexpected.length > 0 && { unexpected }) };
 }
 
-/** Replaces all recorded counts, so that the published figure is always that of one run. */
+/** Replaces the recorded counts of the given classes, and drops those of classes that are not chosen. */
 export function recordCounts(counts: Readonly<Record<string, ClassCounts>>): void {
-  const lines = Object.entries(counts)
+  const lines = Object.entries({ ...readCounts(), ...counts })
+    .filter(([name]) => CLASSES.some((each) => simpleNameOf(each) === name))
     .map(([name, each]) => `  "${name}": ${JSON.stringify(each)}`)
     .sort();
   writeFileSync(COUNTS_FILE, `{\n${lines.join(",\n")}\n}\n`);

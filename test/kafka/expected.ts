@@ -285,6 +285,9 @@ export const UNRELIABLE: Readonly<Record<string, ListedTests>> = {
 /** The tests, as `Class#method`, that pass only if the wording of errors is ignored. See Wording.java. */
 export const WORDING_TESTS: readonly string[] = [
   "ConsumerGroupDescribeRequestTest#testConsumerGroupDescribeWhenFeatureFlagNotEnabled",
+  "ShareGroupDescribeRequestTest#testShareGroupDescribeIsInAccessibleWhenConfigsDisabled",
+  "ShareGroupHeartbeatRequestTest#testShareGroupHeartbeatIsInAccessibleWhenConfigsDisabled",
+  "ShareGroupHeartbeatRequestTest$WithAssignmentBatchingDisabledTest#testShareGroupHeartbeatIsInAccessibleWhenConfigsDisabled",
   "ConsumerGroupHeartbeatRequestTest#testConsumerGroupHeartbeatIsInaccessibleWhenDisabledByStaticConfig",
   "ConsumerGroupHeartbeatRequestTest#testConsumerGroupHeartbeatIsInaccessibleWhenFeatureFlagNotEnabled",
   "ConsumerProtocolMigrationTest#testOnlineMigrationWithNonEmptyUserDataInAssignment",

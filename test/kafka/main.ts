@@ -30,8 +30,10 @@ const { values: options, positionals } = parseArgs({
     record: { type: "boolean", default: false },
   },
 });
-if (options.record && (options.control || positionals.length > 0))
-  throw new Error("--record saves only a whole run on Holdfast. Remove --control and any names.");
+if (options.record && (options.control || positionals.some((name) => name.includes("#"))))
+  throw new Error(
+    "--record saves only whole classes on Holdfast. Remove --control and any names of tests.",
+  );
 const positiveInteger = z.coerce.number().int().positive();
 const jobCount = positiveInteger.parse(options.jobs);
 const limitMs = 1000 * positiveInteger.parse(options["max-seconds"]);

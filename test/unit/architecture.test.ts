@@ -52,7 +52,7 @@ const LAYERS: Readonly<Record<string, string>> = {
     "options < option-table, secrets < config < strategies < phases, saved < trial < init, jobs < ., explore",
   "src/cli": "common < cluster, doctor, run, supervisor < console, explain, lab < .",
   "test/sim": "clients < cluster < workloads < .",
-  "test/sim/workloads": "data, node, quorum < groups, transactions < audit",
+  "test/sim/workloads": "data, node, quorum < groups, transactions < audit, share",
 };
 
 interface SourceFile {

@@ -60,9 +60,16 @@ export const KAFKA_SWITCHES = {
     on: "It acknowledges `acks=1` writes until it learns of its successor, so it can lose more records",
   },
   servesStaleCoordinatorReads: {
-    situation: "A coordinator has moved, and does not know it yet",
-    off: "It returns `NOT_COORDINATOR`",
-    on: "It returns its old state",
+    situation:
+      "A coordinator, or the leader that a share consumer reads from, has moved and does not know it yet",
+    off: "It returns `NOT_COORDINATOR` or `NOT_LEADER_OR_FOLLOWER`",
+    on: "It returns its old state, or records that the group has accepted since",
+  },
+  storesShareStartOffsetLazily: {
+    situation:
+      "A new share group changes its leader, or closes its last connection to it, before its first acknowledgement",
+    off: "It resumes at the offset that `share.auto.offset.reset` has chosen",
+    on: "`share.auto.offset.reset` applies again, so `latest` skips the records since",
   },
 
   // Elections and reassignments

@@ -9,6 +9,13 @@ export interface SharePartitionKey {
   readonly partitionIndex: number;
 }
 
+export const INVALID_MEMBER_ID = "Invalid member id in the request.";
+
+/** A member chooses its id, which is at most as long as a UUID with hyphens. */
+export function isValidMemberId(memberId: string): boolean {
+  return memberId.length > 0 && memberId.length <= 36;
+}
+
 /** Kafka's ids for the states of a record. An acquired record is never stored as such. */
 export const DELIVERY_STATES = {
   available: 0,

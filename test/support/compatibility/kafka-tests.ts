@@ -50,7 +50,7 @@ export function kafkaTestsSection(): string {
 
 \`npm run test:kafka\` runs ${classes.length} chosen classes of Kafka's integration tests, unchanged, on Holdfast with the \`kafka\` profile.
 **${totalOf(passed)} of ${totalOf([...passed, ...failed, ...unreliable])} tests pass**, and another ${totalOf(skipped)} are skipped or start no node. Each variant of a test counts as one.
-These counts are from one whole run. The total includes ${totalOf(unreliable)} unreliable tests, which count as not passed.
+These counts are from the latest recorded run of each class. The total includes ${totalOf(unreliable)} unreliable tests, which count as not passed.
 ${classes.length - previousCount} of the classes are from Kafka ${versionOf("current")}. The other ${previousCount}, mainly those of the Java clients, Streams and MirrorMaker, are from ${versionOf("previous")}.
 
 **These tests show nothing about crashes.** All nodes share one process, and always stop cleanly.

@@ -1,10 +1,7 @@
 import { APIS } from "../../../protocol/apis.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { heartbeatError, heartbeatResponse } from "./modern-groups.ts";
-
-/** The length of a UUID with hyphens. */
-const MAX_MEMBER_ID_LENGTH = 36;
+import { heartbeatResponse } from "./modern-groups.ts";
 
 /** ShareGroupHeartbeat, version 1: joins or leaves a share group, and returns the member's assignment (KIP-932). */
 export function shareGroupHeartbeatHandler(deps: {
@@ -14,11 +11,9 @@ export function shareGroupHeartbeatHandler(deps: {
   typeof APIS.shareGroupHeartbeat.response
 > {
   const rights = { group: "Read", inHandler: "Describe on each subscribed topic" } as const;
-  return handlerFor(APIS.shareGroupHeartbeat, rights, async (request, context) => {
-    if (request.memberId === "" || request.memberId.length > MAX_MEMBER_ID_LENGTH)
-      return heartbeatError("INVALID_REQUEST", "Invalid member id in the request.");
-    return await heartbeatResponse(request.subscribedTopicNames, context, (caller) =>
+  return handlerFor(APIS.shareGroupHeartbeat, rights, (request, context) =>
+    heartbeatResponse(request.subscribedTopicNames, context, (caller) =>
       deps.coordinator.shareGroupHeartbeat(request, caller),
-    );
-  });
+    ),
+  );
 }

@@ -4,6 +4,7 @@ import { clampInt64 } from "../../../base/int64.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ShareAcknowledgeRequest } from "../../../protocol/messages/79-share-acknowledge.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
+import { INVALID_MEMBER_ID, isValidMemberId } from "../../share/contract.ts";
 import type { SharePartitionManager } from "../../share/delivery/manager.ts";
 import {
   type PartitionId,
@@ -31,9 +32,6 @@ type RequestPartition = ShareAcknowledgeRequest["topics"][number]["partitions"][
 
 export const SHARE_RIGHTS = { inHandler: "Read on the group, and on each topic" };
 
-/** The length of a UUID in its usual form. */
-const MAX_MEMBER_ID_LENGTH = 36;
-
 /** Returns the ids of a request, or the error that rejects it as a whole. */
 export function memberOf(
   { shares }: ShareRequestDependencies,
@@ -45,9 +43,7 @@ export function memberOf(
   if (!access.authorize("Read", "Group", groupId)) {
     return new KafkaError("GROUP_AUTHORIZATION_FAILED");
   }
-  if (memberId === null || memberId === "" || memberId.length > MAX_MEMBER_ID_LENGTH) {
-    return invalidRequest("Invalid member id in the request.");
-  }
+  if (memberId === null || !isValidMemberId(memberId)) return invalidRequest(INVALID_MEMBER_ID);
   return { groupId, memberId };
 }
 

@@ -7,6 +7,7 @@ import { WAITING_HEARTBEAT_INTERVAL_MS } from "../consumer/heartbeat.ts";
 import { validateNotBlank, validateSize } from "../consumer/heartbeat-validation.ts";
 import { deleteMemberRecords, memberOf } from "../consumer/members.ts";
 import { checkSubscriptionCount } from "../consumer/subscriptions.ts";
+import { INVALID_MEMBER_ID, isValidMemberId } from "../../share/contract.ts";
 import {
   bumpGroupEpoch,
   checkSubscribedTopics,
@@ -29,6 +30,7 @@ const MIN_HEARTBEAT_INTERVAL_MS = 100;
 export function validateShareHeartbeat(request: ShareGroupHeartbeatRequest): void {
   const { memberId, groupId, rackId } = request;
   const problem =
+    (isValidMemberId(memberId) ? null : INVALID_MEMBER_ID) ??
     validateNotBlank({ MemberId: memberId, GroupId: groupId, RackId: rackId }) ??
     validateEpoch(request) ??
     validateSize(request);
