@@ -26,6 +26,7 @@ export function withResults(page: string, results: Results): string {
 /** Returns the Markdown tables, each under its heading. */
 export function tablesOf(rows: readonly Row[]): string {
   return Object.entries(TABLES)
+    .filter(([name]) => rows.some(({ table }) => table === name))
     .map(([name, heading]) => {
       const inTable = rows.filter(({ table }) => table === name);
       // A metric that only Holdfast has is first recorded after all of Kafka's workloads.
