@@ -70,6 +70,7 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
     reason: "The test calls methods of Kafka's controller, Raft client or coordinators.",
     tests: {
       "DynamicConfigChangeTest#testDynamicGroupConfigChange": "GroupCoordinator.groupConfig",
+      "DynamicConfigChangeTest#testDynamicShareGroupConfigChange": "GroupCoordinator.groupConfig",
       "LeaderEpochIntegrationTest#shouldIncreaseLeaderEpochBetweenLeaderRestarts":
         "KafkaRaftManager.client",
       "PlaintextAdminIntegrationTest#testCreateTopicsReturnsConfigs":

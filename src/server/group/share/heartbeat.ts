@@ -79,10 +79,12 @@ function heartbeat(update: ShareGroupUpdate, command: ShareHeartbeatCommand): Sh
   checkMember(update, request);
   const before = group.currentAssignments.get(memberId);
   const { groupEpoch } = group;
-  const hasNewNames = updateMember(update, command);
+  updateMember(update, command);
   initializeSubscribed(update, { isEpochNew: group.groupEpoch > groupEpoch });
   if (isAssignmentDue(update, update.config.assignmentIntervalMs)) assign(update);
-  const isCurrent = before?.memberEpoch === group.assignmentEpoch && !hasNewNames;
+  // A deleted or unsubscribed topic leaves the member's assignment before the next target does.
+  const isCurrent =
+    before?.memberEpoch === group.assignmentEpoch && group.groupEpoch === groupEpoch;
   const { memberEpoch, assigned } = isCurrent ? before : reconcile(update, memberId);
   update.renewSession(memberId);
 
@@ -129,14 +131,8 @@ function checkMember(
   );
 }
 
-/**
- * Adds or updates a member, and bumps the group epoch if the group needs a new target assignment.
- * Returns whether the member's subscription has changed.
- */
-function updateMember(
-  update: ShareGroupUpdate,
-  { request, caller }: ShareHeartbeatCommand,
-): boolean {
+/** Adds or updates a member, and bumps the group epoch if the group needs a new target assignment. */
+function updateMember(update: ShareGroupUpdate, { request, caller }: ShareHeartbeatCommand): void {
   const { group } = update;
   const { memberId, subscribedTopicNames: names } = request;
   const old = group.members.get(memberId);
@@ -150,11 +146,10 @@ function updateMember(
   if (!isDeepStrictEqual(member, old)) update.write({ kind: "member", memberId, value: member });
   if (isDeepStrictEqual(member.topicNames, old?.topicNames)) {
     checkSubscribedTopics(update);
-    return false;
+    return;
   }
   checkSubscriptionCount(group, ({ topicNames }) => topicNames.size);
   bumpGroupEpoch(update);
-  return true;
 }
 
 function assign(update: ShareGroupUpdate): void {
