@@ -103,7 +103,7 @@ export const FAILURES: Readonly<Record<string, ListedFailures>> = {
     tests: {
       "AuthorizerIntegrationTest#testAuthorizationWithTopicExisting": "EOFException",
       "AuthorizerIntegrationTest#testAuthorizationWithTopicNotExisting": "EOFException",
-      "PlaintextAdminIntegrationTest#testListGroups": "STREAMS_GROUP_HEARTBEAT",
+      "PlaintextAdminIntegrationTest#testListGroups": "does not support the STREAMS group protocol",
       "SaslApiVersionsRequestTest#testApiVersionsRequestBeforeSaslHandshakeRequest":
         "must match API keys supported by broker",
       "SaslApiVersionsRequestTest#testApiVersionsRequestWithUnsupportedVersion":

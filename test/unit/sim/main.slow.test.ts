@@ -21,7 +21,7 @@ test("npm run sim rejects an unknown workload", () => {
     status: 2,
     stdout: "",
     stderr: textWith(
-      /^error: Unknown workload "x"\. Valid workloads: audit, data, groups, load, node, quorum, transactions$/m,
+      /^error: Unknown workload "x"\. Valid workloads: audit, data, groups, load, node, quorum, share, transactions$/m,
     ),
   });
 });
