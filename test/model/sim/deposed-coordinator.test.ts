@@ -91,6 +91,64 @@ describe.each(Object.entries(HANDOVERS))("after a %s, the old coordinator", (_na
     }));
 });
 
+test("a deposed leader does not deliver a record that a share group has accepted on its successor", () =>
+  play(
+    async (scene) => {
+      const { world, old, next } = scene;
+      const { topicId } = world.reference.image.topicsByName.get(PARTITION.topic)!;
+      const topicsWith = <T>(acknowledgementBatches: T[]) => [
+        {
+          topicId,
+          partitions: [{ partitionIndex: 0, partitionMaxBytes: 0, acknowledgementBatches }],
+        },
+      ];
+      const fetch = async (client: SimClient, memberId: string) => {
+        const { responses } = await client.request(APIS.shareFetch, 2, {
+          groupId,
+          memberId,
+          shareSessionEpoch: 0,
+          maxWaitMs: 1_000,
+          minBytes: 1,
+          maxRecords: 10,
+          batchSize: 10,
+          topics: topicsWith([]),
+          forgottenTopicsData: [],
+        });
+        return responses[0]!.partitions[0]!;
+      };
+      const join = {
+        groupId,
+        memberId: "a",
+        memberEpoch: 0,
+        subscribedTopicNames: [PARTITION.topic],
+      };
+      await succeed(world, () => old.request(APIS.shareGroupHeartbeat, 1, join));
+      await succeed(world, () => fetch(old, "a"));
+      const record = { key: null, value: Buffer.from("payment") };
+      const records = buildBatch({ records: [record], timestampMs: world.clock.wallMs });
+      const topicData = [{ name: PARTITION.topic, partitionData: [{ index: 0, records }] }];
+      await old.request(APIS.produce, 11, { acks: -1, timeoutMs: 10_000, topicData });
+
+      await reassign(next, { topic: "__share_group_state", partitionIndex: 0 }, [3, 2, 5]);
+      await world.sleep(2_000);
+      stallMetadata(world);
+      await HANDOVERS.reassignment(scene, PARTITION);
+      await whenMoved(world, PARTITION);
+      expect((await fetch(next, "b")).acquiredRecords).toMatchObject([{ firstOffset: 0 }]);
+      const topics = topicsWith([{ firstOffset: 0n, lastOffset: 0n, acknowledgeTypes: [1] }]);
+      const accept = { groupId, memberId: "b", shareSessionEpoch: 1, topics };
+      const { responses } = await next.request(APIS.shareAcknowledge, 2, accept);
+      expect(responses[0]!.partitions[0]!.errorCode).toBe(0);
+
+      expect(world.replica(world.node(1), PARTITION)).toMatchObject({
+        isLeader: true,
+        mayAck: true,
+      });
+      expect(errorName((await fetch(old, "a")).errorCode)).toBe("NOT_LEADER_OR_FOLLOWER");
+    },
+    { "share.coordinator.state.topic.num.partitions": "1" },
+  ));
+
 test("a deposed coordinator does not verify a late write for a transaction that its successor has ended", () =>
   play(async (scene) => {
     const { world, next } = scene;

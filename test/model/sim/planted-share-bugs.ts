@@ -26,10 +26,4 @@ export const PLANTED_SHARE_BUGS: readonly PlantedBug[] = [
     from: "Math.min(offset, stored.snapshotOffset)",
     to: "Math.min(offset, stored.snapshotOffset + 1)",
   },
-  {
-    name: "a deposed leader delivers records",
-    file: "server/share/delivery/share-fetch.ts",
-    from: "each.replica.confirmLeadership()",
-    to: "Promise.resolve(true)",
-  },
 ];
