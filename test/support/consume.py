@@ -13,6 +13,8 @@ consumer = Consumer({
     "bootstrap.servers": bootstrap,
     "group.id": "reader",
     "enable.auto.commit": False,
+    # Retention may raise the log start offset after it was looked up. The default would then skip the whole log.
+    "auto.offset.reset": "earliest",
     "isolation.level": "read_uncommitted",
     "check.crcs": True,
     "fetch.wait.max.ms": 50,
