@@ -173,7 +173,7 @@ function validateSessionTimeouts(
   return null;
 }
 
-/** As in Kafka, the other conditions on the topic are checked when a record is written to it. */
+/** Rejects a reserved name. Like Kafka, the broker checks the topic itself only when it writes to it. */
 function validateDeadLetterTopic(configs: ConfigImage): string | null {
   const isReserved = configs.get(DEAD_LETTER_TOPIC)?.trim().startsWith("__") ?? false;
   return isReserved ? `${DEAD_LETTER_TOPIC}: DLQ topic name must not start with '__'` : null;

@@ -34,7 +34,7 @@ export interface StateBatch {
   readonly deliveryCount: number;
 }
 
-/** What the share coordinator stores for a share partition, apart from its batches. */
+/** The stored state of a share partition, without its batches. */
 export interface ShareStateSummary {
   /** Raised when an operator resets or deletes the state. It fences the writes of a cached share partition. */
   readonly stateEpoch: number;

@@ -23,7 +23,7 @@ export interface DestinationDependencies {
   ) => Promise<{ readonly errorCode: number; readonly errorMessage: string | null }>;
 }
 
-/** Where and how a share partition's dead letters are written. */
+/** The partition that receives a share partition's dead letters, and the settings for the write. */
 export interface Destination {
   readonly topicId: Uuid;
   readonly partitionIndex: number;

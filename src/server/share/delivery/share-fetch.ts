@@ -99,7 +99,7 @@ export class ShareFetch {
     }
   }
 
-  /** As in Kafka, all bytes from the first acquirable record on count. */
+  /** Compares minBytes with all bytes from the first acquirable record on, as Kafka does. */
   async #hasMinBytes(): Promise<boolean> {
     const { minBytes } = this.#options;
     if (minBytes <= 1) return true;

@@ -42,7 +42,7 @@ export interface SharePartitionDependencies {
   readonly storesShareStartOffsetLazily: boolean;
 }
 
-/** What one ShareFetch asks of one partition. */
+/** The part of a ShareFetch request that applies to one partition. */
 export interface DeliveryRequest extends Pick<
   AcquisitionLimits,
   "maxRecords" | "isRecordLimit" | "batchSize"
@@ -311,7 +311,7 @@ export class SharePartition implements PartitionWatcher {
     }
   }
 
-  /** As in Kafka, the records are archived even if their dead letters cannot be written. */
+  /** Writes the dead letters, then archives the records. Like Kafka, it archives them if the write fails. */
   async #archive(core: SharePartitionCore, letters: DeadLetters): Promise<void> {
     const { writeDeadLetters, logger, isClosed, counters } = this.#dependencies;
     try {

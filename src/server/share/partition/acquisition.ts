@@ -28,7 +28,7 @@ export interface LogBatch extends Offsets {
   readonly isHidden: boolean;
 }
 
-/** What the log has from `offset` on. Offsets before the first batch do not exist. */
+/** The batches of the log from `offset` on. Offsets before the first batch do not exist. */
 export interface LogContents {
   readonly offset: number;
   readonly batches: readonly LogBatch[];
@@ -204,7 +204,7 @@ class Acquisition {
     return suspect === undefined;
   }
 
-  /** As in Kafka, there is no limit if the records before the suspect ones have already used it up. */
+  /** The max records to deliver from a suspect batch. Like Kafka, sets no limit if earlier records reach it. */
   #partSizeOf({ batch, deliveryCount }: Range, takenCount: number): number {
     const halvings = deliveryCount - this.#suspectCount + 1;
     const size = Math.max(1, Math.floor(sizeOf(batch) / 2 ** halvings));

@@ -16,7 +16,7 @@ export interface StateRequest {
  */
 export type ServeStateRequest = (request: StateRequest) => Promise<ShareState>;
 
-/** What Kafka reports for a share partition that has not been initialized. */
+/** The state that Kafka reports for an uninitialized share partition. */
 export const NO_STATE: ShareState = {
   stateEpoch: 0,
   leaderEpoch: 0,

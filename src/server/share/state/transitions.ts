@@ -5,7 +5,7 @@ import { mergeBatches } from "./merge.ts";
 import type { Snapshot, StateRecord, Update } from "./records.ts";
 import { NO_STATE, type StateRequest } from "./requests.ts";
 
-/** What the share coordinator holds in memory for a share partition. */
+/** The share coordinator's in-memory state of a share partition. */
 export interface StoredState {
   readonly key: SharePartitionKey;
   /** The latest snapshot, with the updates since then applied to it. */

@@ -36,7 +36,7 @@ export interface Acquired {
 /** "failed" is known to have had no effect. "unknown" may have had one, now or later. */
 export type AcknowledgeOutcome = "succeeded" | "failed" | "unknown";
 
-/** What the checks need to know about the partition's committed log, at the time of the call. */
+/** A view of the partition's committed log for the checks. Each call reads the current log. */
 export interface LogView {
   endOffset(): number;
   digestAt(offset: number): string | undefined;

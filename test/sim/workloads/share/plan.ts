@@ -29,7 +29,7 @@ export interface SharePlan extends DataPlan {
   readonly hasStateOutages: boolean;
   /** The topic that the group consumes. */
   readonly topic: PlannedTopic;
-  /** What removes records from that topic. */
+  /** The mechanism that removes records from the topic. */
   readonly removal: "none" | "compaction" | "DeleteRecords";
   readonly statePartitionCount: number;
   readonly group: GroupOptions;
