@@ -92,6 +92,8 @@ export class SharePartition implements PartitionWatcher {
   readonly #onClosed: () => void;
   /** The epoch under which the state was read. It stays while this broker remains the leader. */
   readonly #leaderEpoch: number;
+  /** The latest leader epoch at which the state in memory was found to be current. */
+  #checkedLeaderEpoch: number;
   #stateEpoch = -1;
   /** Null until the state is loaded. */
   #core: SharePartitionCore | null = null;
@@ -112,6 +114,7 @@ export class SharePartition implements PartitionWatcher {
     this.replica = replica;
     this.#onClosed = onClosed;
     this.#leaderEpoch = replica.leaderEpoch;
+    this.#checkedLeaderEpoch = replica.leaderEpoch;
   }
 
   /** The error for requests once the share partition is closed, or null before. */
@@ -174,9 +177,10 @@ export class SharePartition implements PartitionWatcher {
     return read.hasMore ? request.maxBytes : read.records.length;
   }
 
-  /** Acquires records, or resolves with null if there are none. Rejects with the log's errors. */
+  /** Acquires records, or resolves with null if there are none. Rejects with KafkaError or the log's errors. */
   deliver(request: DeliveryRequest): Promise<Delivery | null> {
     return this.#reads.run(async () => {
+      if (this.replica.leaderEpoch !== this.#checkedLeaderEpoch) await this.#checkNotFenced();
       for (;;) {
         const wanted = this.#offsetsToRead(request);
         const delivery = wanted === null ? null : await this.#deliverOnce(wanted, request);
@@ -227,6 +231,23 @@ export class SharePartition implements PartitionWatcher {
       void this.#track(this.#archive(core, letters));
     }
     this.#wake();
+  }
+
+  /**
+   * Throws KafkaError if another broker has read the state since this one did. A broker that applies
+   * two elections in one metadata update sees only a higher leader epoch, and would deliver the records
+   * that were accepted in between. Loading the state again at each new epoch would lose the locks.
+   */
+  async #checkNotFenced(): Promise<void> {
+    const { leaderEpoch } = this.replica;
+    try {
+      await this.#dependencies.persister.read(this.key, this.#leaderEpoch);
+    } catch (error) {
+      const failure = clientErrorOf(error);
+      if (FENCING_ERRORS.has(failure.errorName)) this.close(failure);
+      throw failure;
+    }
+    this.#checkedLeaderEpoch = leaderEpoch;
   }
 
   #offsetsToRead(request: DeliveryRequest): Offsets | null {

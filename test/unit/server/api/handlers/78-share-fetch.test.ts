@@ -48,7 +48,11 @@ async function start({ broker = {}, group = { "share.auto.offset.reset": "earlie
       offload: NO_OFFLOAD,
       image: () => image,
       persister: {
-        read() {
+        read(_key, leaderEpoch) {
+          if (leaderEpoch < stored.leaderEpoch) {
+            return Promise.reject(new KafkaError("FENCED_LEADER_EPOCH"));
+          }
+          stored.leaderEpoch = leaderEpoch;
           return Promise.resolve(structuredClone(stored));
         },
         async write(_key, change) {
@@ -75,7 +79,7 @@ async function start({ broker = {}, group = { "share.auto.offset.reset": "earlie
     node.log().makeSafe();
   };
   const member = (memberId: string) => new Member(handlers, memberId);
-  return { node, replica, clock, shares, memory, coordinator, produce, member };
+  return { node, replica, clock, shares, memory, coordinator, stored, produce, member };
 }
 
 class Member {
@@ -179,6 +183,27 @@ describe("a fetch", () => {
     produce(batch(1));
     replica.confirmLeadership = () => Promise.resolve(false);
     expect(await member("a").fetch()).toBe("NOT_LEADER_OR_FOLLOWER");
+  });
+
+  test("delivers no record that was accepted on a leader whose term this broker has missed", async () => {
+    const { node, produce, member, stored } = await start();
+    produce(batch(1), batch(1), batch(1));
+    const a = member("a");
+    expect(await a.fetch({ maxRecords: 1 })).toBe("0-0#1");
+    Object.assign(stored, { leaderEpoch: 4, startOffset: 2 });
+    await node.lead({ leaderEpoch: 5, partitionEpoch: 2 });
+    expect(await a.fetch()).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(await a.fetch()).toBe("2-2#1");
+  });
+
+  test("respects the locks of an earlier leader epoch if no other broker has led", async () => {
+    const { node, produce, member } = await start();
+    produce(batch(1), batch(1));
+    const a = member("a");
+    expect(await a.fetch({ maxRecords: 1 })).toBe("0-0#1");
+    await node.lead({ leaderEpoch: 5, partitionEpoch: 2 });
+    expect(await member("b").fetch()).toBe("1-1#1");
+    expect(await a.acknowledge([[0, 0, ACCEPT]])).toBe("");
   });
 
   test("with read_committed gets no aborted record, and none of an open transaction", async () => {
