@@ -21,10 +21,11 @@ export async function runStateOperation(
   origin: EffectOrigin<GroupCommand>,
 ): Promise<void> {
   const { groupId, change } = operation;
+  // The signal ends the calls when this coordinator resigns. A deletion has no epoch that could fence it,
+  // so a retry would remove the state that the next coordinator has created.
+  const { signal } = origin;
   const attempt = async (key: PartitionKey, call: (key: SharePartitionKey) => Promise<void>) => {
     try {
-      // The next coordinator may have started an operation of its own.
-      if (origin.signal.aborted) throw new KafkaError("NOT_COORDINATOR");
       await call({ groupId, topicId: topicIdOf(key), partitionIndex: partitionIndexOf(key) });
       return [key, null] as const;
     } catch (error) {
@@ -34,15 +35,19 @@ export async function runStateOperation(
   };
   const results = await (change.kind === "delete"
     ? mapInSlices(clock, change.partitions, (key) =>
-        attempt(key, (partition) => sharePersister.delete(partition)),
+        attempt(key, (partition) => sharePersister.delete(partition, signal)),
       )
     : mapInSlices(clock, [...change.startOffsets], ([key, startOffset]) =>
         attempt(key, (partition) =>
-          sharePersister.initialize(partition, { stateEpoch: change.stateEpoch, startOffset }),
+          sharePersister.initialize(
+            partition,
+            { stateEpoch: change.stateEpoch, startOffset },
+            signal,
+          ),
         ),
       ));
   const [partition, error] = results.find(([, error]) => error !== null) ?? [];
-  if (error !== undefined && !origin.signal.aborted) {
+  if (error !== undefined && !signal.aborted) {
     logger.warn(
       { groupId, partition, error },
       `Failed to ${change.kind} the state of a share partition`,

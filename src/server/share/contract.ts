@@ -55,19 +55,20 @@ export interface ShareState extends ShareStateSummary {
  * The client of the share coordinator (Kafka's Persister). Each call finds the coordinator, and
  * retries while it moves or loads. All but `readSummary` create `__share_group_state` if necessary. A
  * call always settles. It resolves once its effect is committed, and otherwise rejects with KafkaError,
- * and may then have taken effect.
+ * and may then have taken effect. Once `signal` has aborted, a call sends no further attempt.
  */
 export interface SharePersister {
   initialize(
     key: SharePartitionKey,
     state: Pick<ShareStateSummary, "stateEpoch" | "startOffset">,
+    signal?: AbortSignal,
   ): Promise<void>;
   /** Reads the state for a partition leader, and fences the leaders of earlier epochs. */
   read(key: SharePartitionKey, leaderEpoch: number): Promise<ShareState>;
   /** Merges a change into the stored state. */
   write(key: SharePartitionKey, change: ShareState): Promise<void>;
   readSummary(key: SharePartitionKey): Promise<ShareStateSummary>;
-  delete(key: SharePartitionKey): Promise<void>;
+  delete(key: SharePartitionKey, signal?: AbortSignal): Promise<void>;
 }
 
 /** A range of records that a share group has given up. */

@@ -47,8 +47,9 @@ export class CoordinatorPersister implements SharePersister {
   async initialize(
     key: SharePartitionKey,
     state: Pick<ShareStateSummary, "stateEpoch" | "startOffset">,
+    signal?: AbortSignal,
   ): Promise<void> {
-    await this.#call({ kind: "initialize", key, state: { ...NO_STATE, ...state } });
+    await this.#call({ kind: "initialize", key, state: { ...NO_STATE, ...state } }, signal);
   }
 
   read(key: SharePartitionKey, leaderEpoch: number): Promise<ShareState> {
@@ -66,29 +67,30 @@ export class CoordinatorPersister implements SharePersister {
     return this.#call({ kind: "readSummary", key, state: NO_STATE });
   }
 
-  async delete(key: SharePartitionKey): Promise<void> {
-    await this.#call({ kind: "delete", key, state: NO_STATE });
+  async delete(key: SharePartitionKey, signal?: AbortSignal): Promise<void> {
+    await this.#call({ kind: "delete", key, state: NO_STATE }, signal);
   }
 
-  #call(request: StateRequest): Promise<ShareState> {
+  #call(request: StateRequest, signal?: AbortSignal): Promise<ShareState> {
     const { retries, image } = this.#dependencies;
+    const isRetriable = (error: ErrorName): boolean =>
+      RETRIABLE.has(error) ||
+      // The coordinator may not know a new partition yet.
+      (error === "UNKNOWN_TOPIC_OR_PARTITION" && findPartition(image(), request.key) !== undefined);
     return retries.run(
-      () => this.#attempt(request),
-      ({ errorName }) =>
-        RETRIABLE.has(errorName) ||
-        // The coordinator may not know a new partition yet.
-        (errorName === "UNKNOWN_TOPIC_OR_PARTITION" &&
-          findPartition(image(), request.key) !== undefined),
+      () => this.#attempt(request, signal),
+      ({ errorName }) => signal?.aborted !== true && isRetriable(errorName),
     );
   }
 
-  async #attempt(request: StateRequest): Promise<ShareState> {
+  async #attempt(request: StateRequest, signal?: AbortSignal): Promise<ShareState> {
     const { image, send } = this.#dependencies;
     if (!image().topicsByName.has(SHARE_GROUP_STATE_TOPIC)) await this.#createTopic();
     const partitions = image().topicsByName.get(SHARE_GROUP_STATE_TOPIC)?.partitions;
     const leader =
       partitions?.[shareStatePartitionOf(request.key, partitions.length)]?.leader ?? NO_LEADER;
     if (leader === NO_LEADER) throw new KafkaError("COORDINATOR_NOT_AVAILABLE");
+    if (signal?.aborted === true) throw new KafkaError("NOT_COORDINATOR");
     return await send(leader, request);
   }
 

@@ -1,6 +1,10 @@
 import { expect, test, vi } from "vitest";
+import { SILENT_LOGGER } from "../../../../../src/base/logger.ts";
 import { TimerQueue } from "../../../../../src/base/timer-queue.ts";
 import { type ErrorName, KafkaError } from "../../../../../src/protocol/errors/kafka-error.ts";
+import { partitionKey } from "../../../../../src/server/group/shard/partition-keys.ts";
+import type { StateChange } from "../../../../../src/server/group/shard/share-group.ts";
+import { runStateOperation } from "../../../../../src/server/group/share-state-effects.ts";
 import { Retries, RETRY_TIMEOUT_MS } from "../../../../../src/server/share/retries.ts";
 import {
   CoordinatorPersister,
@@ -45,7 +49,7 @@ function setUp(image = ledBy(1)) {
       (error: unknown) => results.push((error as KafkaError).errorName),
     );
   };
-  return { clock, retries, metadata, send, createTopic, results, write };
+  return { clock, retries, persister, metadata, send, createTopic, results, write };
 }
 
 test("creates the topic once for concurrent calls, and sends them without a pause", async () => {
@@ -108,4 +112,23 @@ test("settles a paused call when the broker closes", async () => {
   retries.close();
   await clock.advance(0);
   expect([results, clock.pendingCount]).toEqual([["NOT_COORDINATOR"], 0]);
+});
+
+test.each<StateChange>([
+  { kind: "delete", partitions: [partitionKey(KEY.topicId, 0)] },
+  { kind: "initialize", stateEpoch: 2, startOffsets: new Map([[partitionKey(KEY.topicId, 0), 7]]) },
+])("does not retry $kind for a group coordinator that has resigned", async (change) => {
+  const { clock, persister, send } = setUp();
+  send.mockRejectedValueOnce(new KafkaError("COORDINATOR_LOAD_IN_PROGRESS"));
+  const shard = new AbortController();
+  const done = runStateOperation(
+    { clock, logger: SILENT_LOGGER, sharePersister: persister },
+    { groupId: KEY.groupId, change, startedMs: 0, ticket: 1 },
+    { partitionIndex: 0, leaderEpoch: () => 0, signal: shard.signal, enqueue: vi.fn() },
+  );
+  await clock.advance(0);
+  shard.abort(new KafkaError("NOT_COORDINATOR"));
+  await clock.advance(10);
+  await done;
+  expect(send).toHaveBeenCalledOnce();
 });
