@@ -1,5 +1,4 @@
 import { must } from "../base/assert.ts";
-import type { Uuid } from "../base/ids.ts";
 import type { MemoryBudget } from "../base/memory-budget.ts";
 import type { Ports } from "../base/ports.ts";
 import type { TimerQueue } from "../base/timer-queue.ts";
@@ -11,9 +10,9 @@ import type { BrokerConfig } from "./config/keys.ts";
 import { CREATE_TOPICS } from "./controller/commands.ts";
 import type { CreatableTopic } from "./controller/create-topics.ts";
 import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
-import type { MetadataImage, PartitionImage } from "./metadata/image.ts";
+import type { MetadataImage } from "./metadata/image.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
-import { fetchHighWatermarks } from "./metrics/high-watermarks.ts";
+import { type FetchHighWatermarks, fetchHighWatermarks } from "./metrics/high-watermarks.ts";
 import type { NodeMetadata } from "./node-metadata.ts";
 import { openCallPeers } from "./peers/call-peers.ts";
 import { SHARE_CALLS } from "./peers/share-calls.ts";
@@ -43,10 +42,7 @@ export interface NodeShares {
   readonly sharePersister: SharePersister;
   readonly shares: SharePartitionManager;
   /** Asks the partitions' leaders for their high watermarks, from which a share group's lag follows. */
-  readonly highWatermarks: (
-    image: MetadataImage,
-    partitions: ReadonlyMap<PartitionImage, Uuid>,
-  ) => Promise<ReadonlyMap<PartitionImage, number>>;
+  readonly highWatermarks: FetchHighWatermarks;
 }
 
 /** Timeout for creating a dead-letter topic. It is long enough to outlast a controller election. */
@@ -99,7 +95,7 @@ export function openNodeShares(
     config,
   );
   onClose(() => shares.close());
-  const highWatermarks: NodeShares["highWatermarks"] = (...query) =>
+  const highWatermarks: FetchHighWatermarks = (...query) =>
     fetchHighWatermarks({ nodeId, clock, replicas, peers }, ...query);
   return { shareCoordinator, sharePersister: persister, shares, highWatermarks };
 }

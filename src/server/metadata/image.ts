@@ -218,6 +218,11 @@ export function configOf(image: MetadataImage, type: number, name: string): Conf
   return image.configs.get(configKey(type, name)) ?? NO_CONFIG;
 }
 
+/** Returns the config overrides set on a group. */
+export function groupOverrides(image: MetadataImage, groupId: string): ConfigImage {
+  return configOf(image, GROUP_RESOURCE, groupId);
+}
+
 /** Returns the config overrides set on a topic. */
 export function topicOverrides(image: MetadataImage, topic: string): ConfigImage {
   return configOf(image, TOPIC_RESOURCE, topic);

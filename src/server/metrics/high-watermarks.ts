@@ -17,6 +17,12 @@ export interface HighWatermarkParts {
   readonly peers: Pick<NodePeers, "fetchHighWatermarks"> | null;
 }
 
+/** `fetchHighWatermarks`, bound to the parts of one broker. */
+export type FetchHighWatermarks = (
+  image: MetadataImage,
+  partitions: ReadonlyMap<PartitionImage, Uuid>,
+) => Promise<ReadonlyMap<PartitionImage, number>>;
+
 /** Max partitions per request, so that neither broker blocks its event loop for long. */
 export const MAX_REQUEST_PARTITIONS = 1_000;
 

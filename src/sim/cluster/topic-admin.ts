@@ -4,6 +4,7 @@ import { randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { ElectLeadersRequest } from "../../protocol/messages/43-elect-leaders.ts";
+import { GROUP_RESOURCE, TOPIC_RESOURCE } from "../../server/metadata/image.ts";
 import { ConnectionLostError, type SimClient } from "../clients/client.ts";
 import {
   checkErrorCode,
@@ -18,8 +19,6 @@ const ELR_FEATURE = "eligible.leader.replicas.version";
 const SAFE_DOWNGRADE = 2;
 const TIMEOUT_MS = 4_000;
 const PREFERRED = 0;
-const TOPIC_RESOURCE = 2;
-const GROUP_RESOURCE = 32;
 const SET_CONFIG = 0;
 
 /**

@@ -11,6 +11,7 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { toTopicPartitions } from "../../group/shard/partition-keys.ts";
 import type { MetadataImage, PartitionImage } from "../../metadata/image.ts";
 import { shareVersionOf } from "../../metadata/image-queries.ts";
+import type { FetchHighWatermarks } from "../../metrics/high-watermarks.ts";
 import type { Access } from "../../security/acl/access.ts";
 import type { SharePartitionKey, SharePersister, ShareStateSummary } from "../../share/contract.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
@@ -26,11 +27,7 @@ export interface DescribeShareOffsetsDeps {
   readonly coordinator: GroupCoordinator;
   readonly sharePersister: Pick<SharePersister, "readSummary">;
   readonly image: () => MetadataImage;
-  /** Asks the leaders of partitions, which are mapped to their topic ids. Omits those that do not respond. */
-  readonly highWatermarks: (
-    image: MetadataImage,
-    partitions: ReadonlyMap<PartitionImage, Uuid>,
-  ) => Promise<ReadonlyMap<PartitionImage, number>>;
+  readonly highWatermarks: FetchHighWatermarks;
 }
 
 /**

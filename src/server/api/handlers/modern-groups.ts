@@ -35,7 +35,7 @@ export async function heartbeatResponse<Result extends object>(
     : heartbeatError(result.error, result.message);
 }
 
-export function heartbeatError(error: ErrorName, errorMessage: string | null = null) {
+function heartbeatError(error: ErrorName, errorMessage: string | null = null) {
   return { throttleTimeMs: 0, errorCode: errorCode(error), errorMessage, ...NO_MEMBER };
 }
 

@@ -75,10 +75,7 @@ import { shareFetchHandler } from "./78-share-fetch.ts";
 import { shareAcknowledgeHandler } from "./79-share-acknowledge.ts";
 import { addRaftVoterHandler } from "./80-add-raft-voter.ts";
 import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
-import {
-  type DescribeShareOffsetsDeps,
-  describeShareGroupOffsetsHandler,
-} from "./90-describe-share-group-offsets.ts";
+import { describeShareGroupOffsetsHandler } from "./90-describe-share-group-offsets.ts";
 import { alterShareGroupOffsetsHandler } from "./91-alter-share-group-offsets.ts";
 import { deleteShareGroupOffsetsHandler } from "./92-delete-share-group-offsets.ts";
 import type { SharePersister } from "../../share/contract.ts";
@@ -96,6 +93,7 @@ import { RecentlyFencedBrokers } from "../../lifecycle/recently-fenced-brokers.t
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import type { ProducerIdManager } from "../../lifecycle/producer-id-manager.ts";
 import type { TransactionCoordinator } from "../../transaction/coordinator.ts";
+import type { FetchHighWatermarks } from "../../metrics/high-watermarks.ts";
 import { finalizedLevels } from "../../controller/update-features.ts";
 import { hasAuthorizer } from "../../config/keys-authorizer.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys-node.ts";
@@ -119,7 +117,7 @@ export interface HandlerDependencies extends Pick<ProduceDependencies, "onRespon
   readonly coordinator: GroupCoordinator;
   readonly sharePersister: SharePersister;
   readonly shares: SharePartitionManager;
-  readonly highWatermarks: DescribeShareOffsetsDeps["highWatermarks"];
+  readonly highWatermarks: FetchHighWatermarks;
   readonly transactions: TransactionCoordinator;
   readonly logs: LogManager;
   readonly verifier: TransactionVerifier;

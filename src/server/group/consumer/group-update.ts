@@ -1,4 +1,4 @@
-import { configOf, GROUP_RESOURCE } from "../../metadata/image.ts";
+import { groupOverrides } from "../../metadata/image.ts";
 import { type GroupCommandContext, timerKey } from "../shard/command-context.ts";
 import type { ConsumerGroup, ConsumerGroupChange } from "../shard/consumer-group.ts";
 import type { GroupTiming } from "../shard/consumer-options.ts";
@@ -48,10 +48,7 @@ export class GroupUpdate implements ModernUpdate {
 
   timingMs(name: GroupTiming): number {
     const { options, topics } = this.context;
-    return options.consumer.timingMs(
-      name,
-      configOf(topics.image(), GROUP_RESOURCE, this.group.groupId),
-    );
+    return options.consumer.timingMs(name, groupOverrides(topics.image(), this.group.groupId));
   }
 
   renewSession(memberId: string): void {

@@ -1,7 +1,7 @@
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ShareGroupConfig } from "../../config/share-group-config.ts";
 import type { Switches } from "../../config/switches.ts";
-import { configOf, GROUP_RESOURCE } from "../../metadata/image.ts";
+import { groupOverrides } from "../../metadata/image.ts";
 import type { ModernUpdate } from "../consumer/group-update.ts";
 import type { GroupCommandContext } from "../shard/command-context.ts";
 import { writeGroupRecord } from "../shard/replay.ts";
@@ -59,7 +59,7 @@ export class ShareGroupUpdate implements ModernUpdate {
 
   get config(): ShareGroupConfig {
     const { options, topics } = this.context;
-    return options.share.configOf(configOf(topics.image(), GROUP_RESOURCE, this.group.groupId));
+    return options.share.configOf(groupOverrides(topics.image(), this.group.groupId));
   }
 
   /** Writes a record and applies it to the group. */

@@ -4,8 +4,7 @@ import type { CreatableTopic } from "../../controller/create-topics.ts";
 import type { BrokerValues } from "../../config/keys.ts";
 import { shareGroupConfigOf } from "../../config/share-group-config.ts";
 import {
-  configOf,
-  GROUP_RESOURCE,
+  groupOverrides,
   type MetadataImage,
   NO_LEADER,
   topicOverrides,
@@ -43,7 +42,7 @@ export async function destinationOf(
   key: SharePartitionKey,
 ): Promise<Destination> {
   const { config, topicConfigs, image } = dependencies;
-  const group = shareGroupConfigOf(config, configOf(image(), GROUP_RESOURCE, key.groupId));
+  const group = shareGroupConfigOf(config, groupOverrides(image(), key.groupId));
   const name = group.deadLetterTopic;
   if (name === null)
     throw new KafkaError("INVALID_CONFIG", `Group ${key.groupId} has no dead-letter topic.`);

@@ -6,6 +6,7 @@ import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
 import type { DeadLetters, SharePartitionKey, WriteDeadLetters } from "../contract.ts";
 import type { Retries } from "../retries.ts";
+import { coordinatorKeyOf } from "../state/partitioning.ts";
 import type { DeadLetterBatch } from "./appender.ts";
 import { buildDeadLetterBatch, type DeadLetter } from "./batch.ts";
 import { type DestinationDependencies, destinationOf } from "./destination.ts";
@@ -61,7 +62,7 @@ export function deadLetterWriter(dependencies: DeadLetterWriterDependencies): Wr
     }
   };
   return (key, range) => {
-    const id = `${key.topicId}/${key.partitionIndex}/${key.groupId}`;
+    const id = coordinatorKeyOf(key);
     const next = waiting.getOrInsertComputed(id, () => {
       const ranges: DeadLetters[] = [];
       const done = mutex.run(id, () => {

@@ -6,15 +6,11 @@ import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { BrokerValues } from "../../config/keys.ts";
 import { type ShareGroupConfig, shareGroupConfigOf } from "../../config/share-group-config.ts";
 import { switchesOf } from "../../config/switches.ts";
-import { configOf, GROUP_RESOURCE, type MetadataImage } from "../../metadata/image.ts";
+import { groupOverrides, type MetadataImage } from "../../metadata/image.ts";
 import { shareVersionOf } from "../../metadata/image-queries.ts";
 import type { SharePartitionKey } from "../contract.ts";
-import {
-  partitionKeyOf,
-  type SessionRequest,
-  type ShareSession,
-  ShareSessions,
-} from "./sessions.ts";
+import { coordinatorKeyOf } from "../state/partitioning.ts";
+import { type SessionRequest, type ShareSession, ShareSessions } from "./sessions.ts";
 import { ShareFetch, type ShareFetchOptions } from "./share-fetch.ts";
 import {
   type ShareCounters,
@@ -55,7 +51,7 @@ export class SharePartitionManager {
   };
   readonly #dependencies: Omit<ShareManagerDependencies, "logger"> & SharePartitionDependencies;
   readonly #config: BrokerValues;
-  /** By `keyOf`. A closed share partition stays until its writes have ended. */
+  /** By `coordinatorKeyOf`. A closed share partition stays until its writes have ended. */
   readonly #partitions = new Map<string, SharePartition>();
   /** The open connections that have opened a session. */
   readonly #connectionIds = new Set<string>();
@@ -85,7 +81,7 @@ export class SharePartitionManager {
 
   configOf(groupId: string): ShareGroupConfig {
     const image = this.#dependencies.image();
-    const config = shareGroupConfigOf(this.#config, configOf(image, GROUP_RESOURCE, groupId));
+    const config = shareGroupConfigOf(this.#config, groupOverrides(image, groupId));
     const hasDeadLetters = shareVersionOf(image) >= DEAD_LETTER_VERSION;
     return hasDeadLetters ? config : { ...config, deadLetterTopic: null };
   }
@@ -114,14 +110,14 @@ export class SharePartitionManager {
 
   /** Returns a share partition if it is in use. */
   find(key: SharePartitionKey): SharePartition | undefined {
-    const partition = this.#partitions.get(keyOf(key));
+    const partition = this.#partitions.get(coordinatorKeyOf(key));
     return partition?.failure === null ? partition : undefined;
   }
 
   /** Returns a share partition, which may still be loading, or the error if this broker is not its leader. */
   open({ groupId, topicId, partitionIndex }: SharePartitionKey): SharePartition | ErrorName {
     const key = { groupId, topicId, partitionIndex };
-    const previous = this.#partitions.get(keyOf(key));
+    const previous = this.#partitions.get(coordinatorKeyOf(key));
     if (previous?.failure === null) return previous;
     const { replicas } = this.#dependencies;
     const topic = this.#isClosed ? undefined : replicas.topicById(topicId);
@@ -132,7 +128,7 @@ export class SharePartitionManager {
     const partition: SharePartition = new SharePartition(this.#dependencies, key, replica, () => {
       void this.#forget(partition);
     });
-    this.#partitions.set(keyOf(key), partition);
+    this.#partitions.set(coordinatorKeyOf(key), partition);
     partition.start(previous);
     return partition;
   }
@@ -157,11 +153,7 @@ export class SharePartitionManager {
 
   async #forget(partition: SharePartition): Promise<void> {
     await partition.settled();
-    const key = keyOf(partition.key);
+    const key = coordinatorKeyOf(partition.key);
     if (this.#partitions.get(key) === partition) this.#partitions.delete(key);
   }
-}
-
-function keyOf(key: SharePartitionKey): string {
-  return `${partitionKeyOf(key)}:${key.groupId}`;
 }
