@@ -1,4 +1,5 @@
 // The text that each cluster command prints without --json.
+import { coordinatorKeyOf, describeCoordinator } from "../../kit/control/api/coordinator-key.ts";
 import { isObject } from "../../audit/codecs/codec.ts";
 import type {
   AffectedNodes,
@@ -69,8 +70,8 @@ const FORMATTERS: Formatters = {
   waitForIsr: partitionText,
   waitForLeaderChange: partitionText,
   moveLeader: ({ id }, { topic, partition }) => `node ${id}: leader of ${topic}/${partition}`,
-  moveCoordinator: ({ id }, { group, transactionalId }) =>
-    `node ${id}: coordinator of ${group === undefined ? `transactional id ${transactionalId}` : `group ${group}`}`,
+  moveCoordinator: ({ id }, input) =>
+    `node ${id}: ${describeCoordinator(coordinatorKeyOf("moveCoordinator", input))}`,
   rebalance: (_output, { group }) => `Triggered a rebalance of group ${group}`,
   changeAddress: (output) => nodesText(output, ({ address }) => address ?? "-"),
   addPartitions: ({ partitionCount }, { topic }) =>

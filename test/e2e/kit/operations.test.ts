@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { requestMetadata } from "../../../src/client/cluster-client.ts";
 import {
   type Cluster,
   type ClusterNode,
@@ -7,6 +8,8 @@ import {
   type Fault,
   startCluster,
 } from "../../../src/index.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { request } from "../../compat/transactions/requests.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { disconnectConsumer, kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
@@ -123,6 +126,33 @@ describe("topics and groups", () => {
     expect(second).not.toBe(first);
     expect(await cluster.coordinatorOf({ group })).toBe(second);
     await until(() => seen.heartbeatTargets.at(-1) === second.address, "the consumer has followed");
+  });
+
+  test("a share partition's coordinator is the one that FindCoordinator names, also after a move", async () => {
+    await cluster.createTopic("jobs", { partitions: 4 });
+    const key = { group: "workers", topic: "jobs", partition: 0 };
+    await expect(cluster.coordinatorOf({ ...key, timeoutMs: 1 })).rejects.toThrow(
+      "until a share consumer has joined",
+    );
+    await expect(cluster.coordinatorOf({ ...key, partition: 4 })).rejects.toMatchObject({
+      code: "NOT_FOUND",
+    });
+    const broker = cluster.node(1);
+    const { topics } = await requestMetadata((...call) => request(broker, ...call), ["jobs"]);
+    // The first lookup creates __share_group_state.
+    const lookUp = async (partition: number) => {
+      const coordinatorKeys = [`workers:${topics[0]!.topicId}:${partition}`];
+      const body = { key: "", keyType: 2, coordinatorKeys };
+      return (await request(broker, APIS.findCoordinator, 6, body)).coordinators[0]!.nodeId;
+    };
+    await until(async () => (await lookUp(0)) > 0, "the share coordinator exists");
+
+    for (const partition of [0, 1, 2, 3])
+      expect((await cluster.coordinatorOf({ ...key, partition })).id).toBe(await lookUp(partition));
+    const before = await cluster.coordinatorOf(key);
+    const after = await cluster.moveCoordinator(key);
+    expect(after).not.toBe(before);
+    expect(await lookUp(0)).toBe(after.id);
   });
 });
 

@@ -76,6 +76,10 @@ const position = z.object({ partition: count, offset: z.int() });
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
 const successor = selector.optional().describe("The node to move to; default any other");
+const sharePartition = {
+  topic: name.optional().describe("With a share group, the topic of its share coordinator"),
+  partition: count.optional().describe("With a share group, the partition of that topic"),
+};
 const startWait = {
   timeoutMs: count
     .optional()
@@ -139,7 +143,7 @@ const TABLE = {
     group: "Cluster",
     kind: "query",
     summary: "Find the node that a selector names, waiting for an election if necessary",
-    input: input({ node: selector, ...wait }),
+    input: input({ node: selector, ...sharePartition, ...wait }),
     output: nodeInfo,
     arguments: ["node"],
     example: { node: "leader:orders/0" },
@@ -492,8 +496,9 @@ const TABLE = {
   moveCoordinator: {
     group: "Topics and groups",
     kind: "waiting-mutation",
-    summary: "Move the coordinator of either a group or a transactional id to another broker",
-    input: input({ ...schemaOf("move-coordinator"), to: successor, ...wait }),
+    summary:
+      "Move the coordinator of a group, a share partition or a transactional id to another broker",
+    input: input({ ...sharePartition, ...schemaOf("move-coordinator"), to: successor, ...wait }),
     output: nodeInfo,
     arguments: ["group"],
     example: { group: "billing" },

@@ -126,8 +126,14 @@ export interface ControlOptions {
   readonly token?: string | undefined;
 }
 
-/** The key that selects a coordinator: a consumer group, or a producer's `transactional.id`. */
-export type CoordinatorKey = { readonly group: string } | { readonly transactionalId: string };
+/**
+ * The key that selects a coordinator: a group, or a producer's `transactional.id`. A group with a topic and a partition
+ * selects the share coordinator, which stores what that share group has acknowledged of the partition.
+ */
+export type CoordinatorKey =
+  | { readonly group: string }
+  | { readonly group: string; readonly topic: string; readonly partition: number }
+  | { readonly transactionalId: string };
 
 /**
  * The state of a node's process. `"killed"` includes a SIGKILL from outside; `"crashed"` means that

@@ -182,15 +182,18 @@ export class Cluster {
     return this.#findNode(`leader:${topic}/${partition}`, options);
   }
 
-  /** Returns the broker that coordinates a consumer group or a transactional id, whether or not it exists yet. */
+  /**
+   * Returns the broker that coordinates a group or a transactional id, whether or not it exists yet. For
+   * `{ group, topic, partition }`, it returns the share coordinator. The cluster has none until its first share
+   * consumer has joined, so the call waits for that.
+   */
   async coordinatorOf(options: CoordinatorKey & WaitOptions): Promise<ClusterNode> {
     const key = coordinatorKeyOf("coordinatorOf", checked(options));
-    return this.#findNode(
-      "group" in key
-        ? `coordinator:${key.group}`
-        : `transaction-coordinator:${key.transactionalId}`,
-      { timeoutMs: options.timeoutMs },
-    );
+    const wait = { timeoutMs: options.timeoutMs };
+    if (!("group" in key))
+      return this.#findNode(`transaction-coordinator:${key.transactionalId}`, wait);
+    const { group, ...sharePartition } = key;
+    return this.#findNode(`coordinator:${group}`, { ...sharePartition, ...wait });
   }
 
   /** Returns the active controller. If there is none, waits for an election. */
@@ -316,7 +319,7 @@ export class Cluster {
     return this.node((await this.#connection.call("moveLeader", input)).id);
   }
 
-  /** Moves the coordinator of a consumer group or a transactional id to another broker, and returns that broker. */
+  /** Moves the coordinator of a group, a share partition or a transactional id to another broker, and returns that broker. */
   async moveCoordinator(options: CoordinatorKey & MoveOptions): Promise<ClusterNode> {
     return this.node((await this.#connection.call("moveCoordinator", checked(options))).id);
   }

@@ -8,6 +8,7 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../../proto
 import type { PartitionLeader } from "../../../../faults/model/fault-target.ts";
 import type { PartitionView } from "../../../../server/process/parent.ts";
 import { ClusterError } from "../../../../client/errors.ts";
+import { describeCoordinator } from "../../../control/api/coordinator-key.ts";
 import type { CoordinatorKey, TopicOptions } from "../../../control/api/types.ts";
 import { ClusterClient } from "../../../../client/cluster-client.ts";
 import type { SendRequest } from "../../../../client/send-request.ts";
@@ -135,8 +136,7 @@ export class Admin {
     key: CoordinatorKey,
     to: SupervisedNode | undefined,
   ): Promise<SupervisedNode> {
-    const name = "group" in key ? `group ${key.group}` : `transactional id ${key.transactionalId}`;
-    const goal = `the coordinator of ${name}`;
+    const goal = `the ${describeCoordinator(key)}`;
     const id = await this.until(goal, (snapshot) => snapshot.findCoordinatorPartition(key));
     return this.moveLeader(id, to);
   }

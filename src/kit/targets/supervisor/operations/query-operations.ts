@@ -1,7 +1,9 @@
 import { must } from "../../../../base/assert.ts";
+import { ClusterError } from "../../../../client/errors.ts";
 import type { PartitionView } from "../../../../server/process/parent.ts";
 import type { NodeSelector } from "../../../../faults/model/faults.ts";
 import { clientConfigOf } from "../../../control/api/client-config.ts";
+import { coordinatorKeyOf, describeCoordinator } from "../../../control/api/coordinator-key.ts";
 import type { OutputOf } from "../../../control/api/operations.ts";
 import type { ClusterStatus, PartitionStatus, WaitOptions } from "../../../control/api/types.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
@@ -58,8 +60,17 @@ export const QUERY_OPERATIONS = {
     );
   },
 
-  async findNode(supervisor, { node, ...options }) {
-    return (await find(supervisor, node, supervisor.deadline(options))).info;
+  async findNode(supervisor, { node, topic, partition, ...options }) {
+    const deadline = supervisor.deadline(options);
+    if ((topic ?? partition) === undefined) return (await find(supervisor, node, deadline)).info;
+    const [, group] = /^coordinator:(.*)$/s.exec(String(node)) ?? [];
+    if (group === undefined) {
+      const message = "findNode: a topic and a partition need the node coordinator:GROUP";
+      throw new ClusterError("INVALID_ARGUMENT", message);
+    }
+    const key = coordinatorKeyOf("findNode", { group, topic, partition });
+    const goal = `the ${describeCoordinator(key)}`;
+    return (await supervisor.admin(deadline).until(goal, (each) => each.findCoordinator(key))).info;
   },
 
   async logs(supervisor, { node }) {

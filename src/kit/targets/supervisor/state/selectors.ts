@@ -131,7 +131,8 @@ export function invalidState(action: string, node: SupervisedNode, remedy: strin
 
 function findByRole(role: Role, snapshot: Snapshot): SupervisedNode | Pending {
   if (role === "controller") return snapshot.findController();
-  return "topic" in role ? snapshot.findLeader(role) : snapshot.findCoordinator(role);
+  const isKey = "group" in role || "transactionalId" in role;
+  return isKey ? snapshot.findCoordinator(role) : snapshot.findLeader(role);
 }
 
 /** Parses `controller`, or a selector of the form `ROLE:NAME`. */

@@ -1,7 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { coordinatorPartition } from "../../../../protocol/partition-for-key.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../../protocol/topic-names.ts";
+import {
+  GROUP_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../../../../protocol/topic-names.ts";
 import type { NodeView, PartitionView } from "../../../../server/process/parent.ts";
+import { shareStatePartitionOf } from "../../../../server/share/state/partitioning.ts";
 import {
   describeIsr,
   nameOf,
@@ -21,6 +26,7 @@ import {
   isBlockedBetween,
   isLive,
 } from "./quorum.ts";
+import { readTopicIds, type TopicIds } from "./topic-ids.ts";
 import { type MetadataLoss, NO_METADATA_LOSS } from "./wiped-disks.ts";
 
 const NO_CONTROLLER = "There is no active controller.";
@@ -34,6 +40,7 @@ export class Snapshot {
   readonly #views: ReadonlyMap<SupervisedNode, NodeView>;
   /** The view with the most recent metadata. */
   readonly #newest: NodeView | undefined;
+  #topicIds: TopicIds | null = null;
 
   private constructor(
     nodes: readonly SupervisedNode[],
@@ -64,7 +71,12 @@ export class Snapshot {
       const view = views[index];
       return view && node.state === "running" ? [[node, view] as const] : [];
     });
-    return new Snapshot(nodes, links, loss, new Map(entries));
+    const snapshot = new Snapshot(nodes, links, loss, new Map(entries));
+    const newest = entries.find(
+      ([node, { offset }]) => node.isBroker && offset === snapshot.#newest?.offset,
+    );
+    if (newest !== undefined) snapshot.#topicIds = await readTopicIds(...newest);
+    return snapshot;
   }
 
   get partitions(): readonly PartitionView[] {
@@ -136,8 +148,9 @@ export class Snapshot {
     throw unknownPartition({ topic, partition }, partitions.length);
   }
 
-  /** Returns the partition of an internal topic whose leader coordinates the group or transactional id. */
+  /** Returns the partition of an internal topic whose leader coordinates the key. Throws NOT_FOUND. */
   findCoordinatorPartition(key: CoordinatorKey): PartitionId | Pending {
+    if ("topic" in key) return this.#findShareStatePartition(key.group, key);
     const [topic, name] =
       "group" in key
         ? [GROUP_METADATA_TOPIC, key.group]
@@ -379,6 +392,19 @@ export class Snapshot {
 
   #brokers(): readonly SupervisedNode[] {
     return this.#nodes.filter(({ isBroker }) => isBroker);
+  }
+
+  #findShareStatePartition(groupId: string, id: PartitionId): PartitionId | Pending {
+    const found = this.findPartition(id);
+    if (found instanceof Pending) return found;
+    const topic = SHARE_GROUP_STATE_TOPIC;
+    const { length } = this.partitions.filter((each) => each.topic === topic);
+    if (length === 0)
+      return new Pending(`The topic ${topic} does not exist until a share consumer has joined.`);
+    const topicId = this.#topicIds?.get(id.topic);
+    if (topicId === undefined) return new Pending(`No broker reports the id of topic ${id.topic}.`);
+    const key = { groupId, topicId, partitionIndex: id.partition };
+    return { topic, partition: shareStatePartitionOf(key, length) };
   }
 
   #replicasOf({ replicas }: PartitionView): readonly SupervisedNode[] {
