@@ -1,11 +1,12 @@
 import { APIS } from "../protocol/apis.ts";
 import { batchRecordCount } from "../protocol/records/batch.ts";
 import { checked } from "./checked.ts";
-import type { ClusterClient } from "./cluster-client.ts";
+import type { Broker, ClusterClient } from "./cluster-client.ts";
 import { CommittedReader } from "./committed-reader.ts";
+import { readSharePositions } from "./share-offsets.ts";
 import { Deadline, within } from "./wait.ts";
 
-/** How far a consumer group is behind. */
+/** How far a group is behind. A share group has "committed" the offsets below which it has finished every record. */
 export interface GroupLag {
   /** Committed data records beyond the group's offsets. A partition without an offset counts from its start. */
   readonly pending: number;
@@ -31,9 +32,16 @@ export async function groupLag(
   client: ClusterClient,
   group: string,
   topics: readonly string[],
+  { isShareGroup = false } = {},
 ): Promise<GroupLag | null> {
+  const readOffsets = (deadline: Deadline) =>
+    client.withCoordinator(deadline, { type: "group", key: group }, (coordinator) =>
+      isShareGroup
+        ? readSharePositions(coordinator, group, client.brokers)
+        : readCommits(coordinator, group),
+    );
   const ended = new AbortController();
-  const reading = readLag(client, group, topics, ended.signal).catch(() => null);
+  const reading = readLag(client, readOffsets, topics, ended.signal).catch(() => null);
   const lag = await within(TIMEOUT_MS, reading);
   ended.abort();
   return lag ?? null;
@@ -41,41 +49,32 @@ export async function groupLag(
 
 async function readLag(
   client: ClusterClient,
-  groupId: string,
+  readOffsets: (deadline: Deadline) => Promise<readonly CommittedOffset[]>,
   topics: readonly string[],
   signal: AbortSignal,
 ): Promise<GroupLag> {
   const deadline = new Deadline(signal, TIMEOUT_MS);
-  const offsets = await client.withCoordinator(
-    deadline,
-    { type: "group", key: groupId },
-    async ({ send }) => {
-      const { groups } = await send(APIS.offsetFetch, 8, { groups: [{ groupId, topics: null }] });
-      return checked(groups[0]).topics;
-    },
-  );
+  const offsets = (await readOffsets(deadline)).filter(({ topic }) => topics.includes(topic));
   let pending = 0;
   let committed = 0;
   for (const topic of new Set(topics)) {
-    const positions = new Map<number, number>();
-    for (const partition of offsets.find(({ name }) => name === topic)?.partitions ?? []) {
-      const offset = Number(checked(partition).committedOffset);
-      if (offset <= 0) continue;
-      positions.set(partition.partitionIndex, offset);
-      committed += offset;
-    }
+    const own = offsets.filter((each) => each.topic === topic && each.offset > 0);
+    const positions = new Map(own.map(({ partition, offset }) => [partition, offset]));
+    for (const { offset } of own) committed += offset;
     pending += await countRead(new CommittedReader(client, topic, positions), deadline, signal);
   }
-  const listed = offsets
-    .filter(({ name }) => topics.includes(name))
-    .flatMap(({ name: topic, partitions }) =>
-      partitions.map((each) => ({
-        topic,
-        partition: each.partitionIndex,
-        offset: Number(each.committedOffset),
-      })),
-    );
-  return { pending, committed, offsets: listed };
+  return { pending, committed, offsets };
+}
+
+async function readCommits({ send }: Broker, groupId: string): Promise<CommittedOffset[]> {
+  const { groups } = await send(APIS.offsetFetch, 8, { groups: [{ groupId, topics: null }] });
+  return checked(groups[0]).topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(checked).map(({ partitionIndex: partition, committedOffset }) => ({
+      topic,
+      partition,
+      offset: Number(committedOffset),
+    })),
+  );
 }
 
 async function countRead(

@@ -4,6 +4,7 @@ import { errorName, ProtocolError } from "../protocol/errors/kafka-error.ts";
 import { consumerProtocolAssignment } from "../protocol/messages/internal/consumer-protocol.ts";
 import type { Broker } from "./cluster-client.ts";
 import { ClusterError } from "./errors.ts";
+import { readSharePositions } from "./share-offsets.ts";
 
 /** Offsets by topic and partition. */
 export type OffsetTable = ReadonlyMap<string, ReadonlyMap<number, number>>;
@@ -53,7 +54,7 @@ export interface TopicGroup {
   readonly group: string;
   /** Whether a member has been assigned one of its partitions. */
   readonly hasMembers: boolean;
-  /** The committed offsets. */
+  /** The committed offsets. For a share group, those below which it has finished every record. */
   readonly offsets: readonly { readonly partition: number; readonly offset: number }[];
 }
 
@@ -61,7 +62,7 @@ const NO_MEMBERS: Membership = { assignor: null, epochs: null, members: [] };
 /** Indexed by the member type of ConsumerGroupDescribe (KIP-1099). */
 const MEMBER_PROTOCOLS = ["classic", "consumer"] as const;
 
-/** Reads all groups that a broker coordinates, with at most four requests. Throws ClusterError. */
+/** Reads all groups that a broker coordinates, with at most five requests. Throws ClusterError. */
 export async function readGroups(broker: Broker): Promise<readonly Group[]> {
   const listing = await broker.send(APIS.listGroups, 5, { statesFilter: [], typesFilter: [] });
   if (listing.errorCode !== 0) {
@@ -77,12 +78,13 @@ export async function readGroups(broker: Broker): Promise<readonly Group[]> {
   if (groups.length === 0) return [];
   const idsOf = (wanted: string) =>
     groups.filter(({ type }) => type === wanted).map(({ groupId }) => groupId);
-  const [classic, consumer, offsets] = await Promise.all([
+  const [classic, consumer, share, offsets] = await Promise.all([
     describeClassicGroups(broker, idsOf("classic")),
     describeConsumerGroups(broker, idsOf("consumer")),
+    describeShareGroups(broker, idsOf("share")),
     readCommittedOffsets(broker, groups),
   ]);
-  const memberships = new Map([...classic, ...consumer]);
+  const memberships = new Map([...classic, ...consumer, ...share]);
   return groups.map((group) => ({
     coordinator: broker.nodeId,
     committedOffsets: offsets.get(group.groupId) ?? new Map(),
@@ -96,17 +98,27 @@ export async function readGroupsOfTopic(
   brokers: readonly Broker[],
   topic: string,
 ): Promise<TopicGroup[]> {
-  const results = await Promise.allSettled(brokers.map(readGroups));
-  return results
-    .flatMap((result) => (result.status === "fulfilled" ? result.value : []))
-    .map(({ groupId, members, committedOffsets }) => ({
-      group: groupId,
-      hasMembers: members.some(({ assignment }) => assignment.some((each) => each.topic === topic)),
-      offsets: Array.from(committedOffsets.get(topic) ?? [], ([partition, offset]) => ({
-        partition,
-        offset,
+  const offsetsOf = async (broker: Broker, { groupId, type, committedOffsets }: Group) =>
+    type === "share"
+      ? (await readSharePositions(broker, groupId, brokers))
+          .filter((each) => each.topic === topic)
+          .map(({ partition, offset }) => [partition, offset] as const)
+      : [...(committedOffsets.get(topic) ?? [])];
+  const read = async (broker: Broker): Promise<TopicGroup[]> =>
+    Promise.all(
+      (await readGroups(broker)).map(async (group) => ({
+        group: group.groupId,
+        hasMembers: group.members.some(({ assignment }) =>
+          assignment.some((each) => each.topic === topic),
+        ),
+        offsets: (await offsetsOf(broker, group)).map(([partition, offset]) => ({
+          partition,
+          offset,
+        })),
       })),
-    }))
+    );
+  return (await Promise.allSettled(brokers.map(read)))
+    .flatMap((result) => (result.status === "fulfilled" ? result.value : []))
     .filter(({ hasMembers, offsets }) => hasMembers || offsets.length > 0);
 }
 
@@ -161,6 +173,32 @@ async function describeConsumerGroups(
         targetAssignment: member.targetAssignment.topicPartitions.map(withTopicName),
         memberEpoch: member.memberEpoch,
         protocol: MEMBER_PROTOCOLS[member.memberType] ?? null,
+      })),
+    },
+  ]);
+}
+
+async function describeShareGroups(
+  { send }: Broker,
+  groupIds: readonly string[],
+): Promise<(readonly [string, Membership])[]> {
+  if (groupIds.length === 0) return [];
+  const request = { groupIds, includeAuthorizedOperations: false };
+  const { groups } = await send(APIS.shareGroupDescribe, 1, request);
+  return groups.map(({ groupId, assignorName, groupEpoch, assignmentEpoch, members }) => [
+    groupId,
+    {
+      assignor: assignorName || null,
+      epochs: { group: groupEpoch, assignment: assignmentEpoch },
+      members: members.map(({ memberId, clientId, clientHost, memberEpoch, assignment }) => ({
+        memberId,
+        clientId,
+        clientHost,
+        memberEpoch,
+        assignment: assignment.topicPartitions.map(withTopicName),
+        instanceId: null,
+        targetAssignment: null,
+        protocol: null,
       })),
     },
   ]);

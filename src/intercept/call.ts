@@ -69,6 +69,20 @@ export interface FetchSessionLookup {
   resetReportedOffsets(sessionId: number): void;
 }
 
+/** The configs of a share group (KIP-932) that decide what becomes of its records. */
+export interface ShareRules {
+  readonly lockDurationMs: number;
+  readonly deliveryCountLimit: number;
+  /** `earliest`, `latest`, or `by_duration:` and an ISO 8601 duration. */
+  readonly autoOffsetReset: string;
+  readonly deadLetterTopic: string | null;
+  /** Whether a dead letter has the key and the value of its record. */
+  readonly copiesDeadLetters: boolean;
+}
+
+/** Returns a share group's current configs, or undefined if the host could not read them. */
+export type ShareRulesLookup = (group: string) => ShareRules | undefined;
+
 /** A partition that a Fetch request reads. Depending on the API version, its topic has a name or an id. */
 export type FetchPosition = {
   readonly topic: string;

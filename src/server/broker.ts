@@ -32,7 +32,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from "../protocol/topic-names.ts";
 import { Dispatcher } from "./api/dispatch.ts";
-import { FaultInjector } from "../intercept/faults/injector.ts";
+import { FaultInjector, type FaultInjectorDependencies } from "../intercept/faults/injector.ts";
 import type { RequestFaultHost } from "../intercept/faults/rules.ts";
 import type { LedgerHost } from "../intercept/ledger/host.ts";
 import { LedgerRecorder } from "../intercept/ledger/recorder.ts";
@@ -428,8 +428,9 @@ class NodeBroker implements Broker {
       { clock, random: random.fork("fetch sessions") },
       { maxSessions: () => this.#config["max.incremental.fetch.session.cache.slots"] },
     );
-    const injector = this.#openFaultInjector(metadata, fetchSessions);
-    const recorder = injector && this.#openLedger(parts, { injector, fetchSessions });
+    const lookups = { fetchSessions, shareRulesOf: (id: string) => parts.shares.configOf(id) };
+    const injector = this.#openFaultInjector(metadata, lookups);
+    const recorder = injector && this.#openLedger(parts, { injector, ...lookups });
     const handlers = createHandlers(
       {
         ...parts,
@@ -499,13 +500,13 @@ class NodeBroker implements Broker {
 
   #openFaultInjector(
     metadata: MetadataManager,
-    fetchSessions: FetchSessions,
+    lookups: Pick<FaultInjectorDependencies, "fetchSessions" | "shareRulesOf">,
   ): FaultInjector | null {
     const host = this.#host.requestFaults;
     if (host === undefined) return null;
     const injector = new FaultInjector({
       host,
-      fetchSessions,
+      ...lookups,
       clock: this.#ports.clock,
       budget: this.#listeners.budget,
       topicNameOf: (topicId) => metadata.pendingImage.topicsById.get(topicId)?.name,
@@ -516,7 +517,9 @@ class NodeBroker implements Broker {
 
   #openLedger(
     { metadata, replicas }: Parts,
-    parts: { readonly injector: FaultInjector; readonly fetchSessions: FetchSessions },
+    parts: Pick<FaultInjectorDependencies, "fetchSessions" | "shareRulesOf"> & {
+      readonly injector: FaultInjector;
+    },
   ): LedgerRecorder | null {
     const host = this.#host.ledger;
     if (host === undefined) return null;

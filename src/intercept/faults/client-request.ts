@@ -23,11 +23,18 @@ import {
   responseLayout,
   type Struct,
 } from "../../protocol/requests/layout.ts";
-import { type Call, type CallResult, CLOSE_CONNECTION, type FetchSessionLookup } from "../call.ts";
+import {
+  type Call,
+  type CallResult,
+  CLOSE_CONNECTION,
+  type FetchSessionLookup,
+  type ShareRulesLookup,
+} from "../call.ts";
 import { ACTIONS } from "./actions.ts";
 import { withTopicErrors } from "./metadata-errors.ts";
 import type { SequencedBatch } from "./rejected-batches.ts";
 import {
+  actsAs,
   type ErrorRule,
   matchesTarget,
   type RequestConditions,
@@ -43,11 +50,21 @@ import {
   withKeys,
   withoutTargets,
 } from "../../protocol/requests/targets.ts";
+import { failShareRequest, type ShareRequest, type ShareSession } from "./share-requests.ts";
 
 export interface ClientRequestDependencies {
   readonly fetchSessions: FetchSessionLookup;
   readonly topicNameOf: (topicId: Uuid) => string | undefined;
+  readonly shareRulesOf: ShareRulesLookup;
 }
+
+const SHARE_SESSION_ERRORS: readonly ErrorName[] = [
+  "SHARE_SESSION_NOT_FOUND",
+  "INVALID_SHARE_SESSION_EPOCH",
+  "SHARE_SESSION_LIMIT_REACHED",
+  "GROUP_AUTHORIZATION_FAILED",
+  "UNSUPPORTED_VERSION",
+];
 
 /**
  * The APIs whose top-level error code is reserved for the errors listed here. Kafka reports any other
@@ -60,6 +77,8 @@ const TOP_LEVEL_ERRORS: Readonly<Record<string, readonly ErrorName[]>> = {
     "FETCH_SESSION_TOPIC_ID_ERROR",
   ],
   Metadata: ["REBOOTSTRAP_REQUIRED"],
+  ShareFetch: SHARE_SESSION_ERRORS,
+  ShareAcknowledge: SHARE_SESSION_ERRORS,
 };
 
 /** The errors that Kafka reports per partition in an OffsetFetch response. Any other is one of the group. */
@@ -85,9 +104,15 @@ export class ClientRequest {
   readonly #targets: readonly Target[];
   readonly #names: readonly TargetName[];
   readonly #topicNames = new Map<Uuid, string | undefined>();
+  readonly #share: ShareRequest | null;
+  readonly #roles: readonly string[] | undefined;
 
-  constructor(call: Call, dependencies: ClientRequestDependencies) {
+  /** `session` is that of the request's connection. */
+  constructor(call: Call, dependencies: ClientRequestDependencies, session: ShareSession) {
     this.#call = call;
+    this.#share = session.read(call);
+    this.#roles =
+      call.api === APIS.shareGroupHeartbeat ? ["ConsumerGroupHeartbeat"] : this.#share?.roles;
     this.#dependencies = dependencies;
     this.#layout = requestLayout(call.api.request, call.context.apiVersion);
     // An incremental Fetch lists only the partitions that changed, but reads all in its session.
@@ -97,7 +122,7 @@ export class ClientRequest {
           call.request as FetchRequest,
           call.context.principal.name,
         )
-      : [];
+      : (this.#share?.targets ?? []);
     this.#targets = fetched.length > 0 ? fetched : targetsOf(call.request, this.#layout);
     this.#names = this.#targets.map((target) => this.#nameOf(target));
   }
@@ -126,10 +151,14 @@ export class ClientRequest {
     });
   }
 
+  actsAs(api: string): boolean {
+    return actsAs({ api: this.#call.api.name, sender: { roles: this.#roles } }, api);
+  }
+
   matches(conditions: RequestConditions): boolean {
-    const { api, context } = this.#call;
+    const { context } = this.#call;
     return (
-      (conditions.api === undefined || conditions.api === api.name) &&
+      (conditions.api === undefined || this.actsAs(conditions.api)) &&
       (conditions.clientId === undefined || conditions.clientId === context.clientId) &&
       this.#names.some((name) => matchesTarget(conditions, name))
     );
@@ -189,22 +218,41 @@ export class ClientRequest {
       pollIntervalMs: Number(rebalanceTimeoutMs) > 0 ? Number(rebalanceTimeoutMs) : undefined,
       // The cast is safe because the request was decoded with the schema of its API.
       ...(api === APIS.fetch && fetchConfigOf(request as FetchRequest)),
+      ...this.#shareConfig(),
     };
+  }
+
+  #shareConfig(): Partial<Sender> {
+    const roles = this.#roles;
+    if (this.#call.api !== APIS.shareFetch) return roles ? { roles } : {};
+    const rules = this.#dependencies.shareRulesOf(String(this.#call.request["groupId"]));
+    const isFromStart = rules?.autoOffsetReset === "earliest" || undefined;
+    return { timeoutMs: rules?.lockDurationMs ?? 0, isFromStart, roles };
   }
 
   /**
    * Responds with the rule's error for the targets that meet any of the conditions, and serves the
    * others. The handler, if it runs at all, starts before this method first awaits.
    */
-  async fail(rule: ErrorRule, failed: readonly RequestConditions[] = [rule]): Promise<CallResult> {
-    const { api, context } = this.#call;
-    const layout = responseLayout(api.response, context.apiVersion);
+  fail(rule: ErrorRule, failed: readonly RequestConditions[] = [rule]): Promise<CallResult> {
     const isFailed = (target: Target): boolean => {
       const name = this.#nameOf(target);
       return failed.some((conditions) => matchesTarget(conditions, name));
     };
     const failure = this.#failureOf(rule, this.#targets.filter(isFailed));
+    if (this.#share !== null && failure.level === "innermost")
+      return failShareRequest(this.#call, this.#share, rule, isFailed);
     if (this.#needsServedTopics(failure)) return this.#failServedTopics(failure.error, isFailed);
+    return this.#failTargets(rule, failure, isFailed);
+  }
+
+  async #failTargets(
+    rule: ErrorRule,
+    failure: Failure,
+    isFailed: (target: Target) => boolean,
+  ): Promise<CallResult> {
+    const { api, context } = this.#call;
+    const layout = responseLayout(api.response, context.apiVersion);
     const isPartial = layout.list !== null && this.#needsHandler(failure);
     let served: CallResult | null = null;
     if (ACTIONS[rule.action].effect === "full")
@@ -249,9 +297,6 @@ export class ClientRequest {
 
   #failureOf({ error, topic, partition }: ErrorRule, targets: readonly Target[]): Failure {
     const { api, context } = this.#call;
-    // A part of a share session's request cannot be withheld: the client would take its acknowledgements as accepted.
-    if (api === APIS.shareFetch || api === APIS.shareAcknowledge)
-      return { error, targets: this.#targets, level: "outermost", apiVersion: context.apiVersion };
     const isPerPartition =
       api === APIS.offsetFetch && OFFSET_FETCH_PARTITION_ERRORS.includes(error);
     const isTopLevel =
@@ -299,5 +344,6 @@ function fetchConfigOf({ topics, maxBytes, isolationLevel }: FetchRequest): Part
 
 /** Returns true for the heartbeat with which a member leaves its group (KIP-848), and undefined for any other request. */
 function isLeavingGroup({ api, request }: Call): true | undefined {
-  return (api === APIS.consumerGroupHeartbeat && Number(request["memberEpoch"]) < 0) || undefined;
+  const isHeartbeat = api === APIS.consumerGroupHeartbeat || api === APIS.shareGroupHeartbeat;
+  return (isHeartbeat && Number(request["memberEpoch"]) < 0) || undefined;
 }

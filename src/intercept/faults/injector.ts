@@ -25,6 +25,7 @@ import {
   type RequestRule,
 } from "./rules.ts";
 import type { Struct } from "../../protocol/requests/layout.ts";
+import { ShareSession } from "./share-requests.ts";
 
 export interface FaultInjectorDependencies extends ClientRequestDependencies {
   readonly host: RequestFaultHost;
@@ -48,6 +49,7 @@ interface ConnectionState {
   discardWith: typeof NO_RESPONSE | typeof CLOSE_CONNECTION | null;
   mutedUntilMs: number;
   readonly rejected: RejectedBatches;
+  readonly shareSession: ShareSession;
 }
 
 /** A request on its way through the injector. */
@@ -125,9 +127,9 @@ export class FaultInjector {
       return this.#unlessCrashing(call, await call.handle(call.request));
     }
 
-    const request = new ClientRequest(call, this.#dependencies);
+    const request = new ClientRequest(call, this.#dependencies, connection.shareSession);
     let claimed: RequestRule | null = null;
-    if (host.heldApis.includes(call.api.name)) {
+    if (host.heldApis.some((api) => request.actsAs(api))) {
       const { rule, onServed } = await host.hold(request.record(null));
       void connection.inFlight.get(call)?.then(onServed, onServed);
       claimed = rule;
@@ -263,6 +265,7 @@ export class FaultInjector {
         discardWith: null,
         mutedUntilMs: -Infinity,
         rejected: new RejectedBatches(),
+        shareSession: new ShareSession(),
       };
       this.#connections.set(info, state);
     }

@@ -41,7 +41,7 @@ export interface Sender {
   readonly acks: number | null;
   /** Whether it is a Produce request with a producer id. */
   readonly isIdempotent?: boolean | undefined;
-  /** The request, session or transaction timeout that the request announces, or 0. */
+  /** The request, session or transaction timeout that the request announces, or 0. For ShareFetch, the duration of a lock. */
   readonly timeoutMs: number;
   /** The rebalance timeout that a member of a group announces. Most clients send their max poll interval. */
   readonly pollIntervalMs?: number | undefined;
@@ -49,12 +49,22 @@ export interface Sender {
   readonly fetchBytes?: number | undefined;
   /** Whether it is a Fetch request with the isolation level `read_committed`. */
   readonly isReadCommitted?: boolean | undefined;
-  /** Whether it is a Fetch request that lists partitions, and asks for offset 0 in each. */
+  /** Whether it is a Fetch request that lists partitions, and asks for offset 0 in each, or a ShareFetch of a group that starts there. */
   readonly isFromStart?: boolean | undefined;
   /** The member id in a request to a group coordinator, if it has one. */
   readonly memberId?: string | undefined;
-  /** Whether it is a ConsumerGroupHeartbeat with a negative member epoch, with which a member leaves (KIP-848). */
+  /** Whether it is a heartbeat with a negative member epoch, with which a member leaves (KIP-848). */
   readonly isLeaving?: boolean | undefined;
+  /** The other APIs whose work a share consumer's request does. */
+  readonly roles?: readonly string[] | undefined;
+}
+
+/** Whether a request is one of an API, or does that API's work for a share consumer, as ShareFetch does that of Fetch. */
+export function actsAs(
+  request: { readonly api: string; readonly sender: Pick<Sender, "roles"> },
+  api: string,
+): boolean {
+  return request.api === api || request.sender.roles?.includes(api) === true;
 }
 
 /** The services that the program which hosts a broker supplies to enable request faults. */

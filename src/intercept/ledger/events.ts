@@ -1,4 +1,6 @@
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
+import type { ACKNOWLEDGE_TYPES } from "../../protocol/messages/79-share-acknowledge.ts";
+import type { ShareRules } from "../call.ts";
 
 // What the brokers saw of the application. The test kit's own requests are not recorded.
 
@@ -13,6 +15,7 @@ export type LedgerEvent =
   | OffsetFetchEvent
   | SubscriptionEvent
   | AssignmentEvent
+  | AcknowledgeEvent
   | ShareConsumerEvent
   | InitProducerIdEvent
   | EndTransactionEvent
@@ -101,15 +104,26 @@ export interface PartitionResult extends PartitionRef {
   readonly logStartOffset: number;
 }
 
-/** A Fetch response with records that the node passed to the socket. Empty responses are not recorded. */
+/**
+ * A Fetch response with records that the node passed to the socket, or the records that a ShareFetch has acquired, which uses
+ * up a delivery even if the response is lost. Empty responses are not recorded.
+ */
 export interface FetchEvent extends EventOrigin {
   readonly kind: "fetch";
   readonly isReadCommitted: boolean;
   /** Only the partitions for which the response had a complete batch. */
   readonly partitions: readonly FetchedPartition[];
+  /** Set for a ShareFetch. The locks began between `arrivalMs` and the event. */
+  readonly share?: ShareRules & ShareMember & { readonly arrivalMs: number };
 }
 
-/** The data of a Fetch response for one partition. */
+/** A member of a share group (KIP-932). */
+export interface ShareMember {
+  readonly group: string;
+  readonly memberId: string;
+}
+
+/** The data of a Fetch response for one partition, or one range of offsets that a ShareFetch has acquired. */
 export interface FetchedPartition extends PartitionRef {
   /** The consumer's position. It discards the records of the first batch that lie below. */
   readonly fetchOffset: number;
@@ -118,6 +132,8 @@ export interface FetchedPartition extends PartitionRef {
   readonly batches: readonly DeliveredBatch[];
   /** Whether the start of another batch followed them, up to a size limit. */
   readonly hasPartialBatch?: true | undefined;
+  /** Set for a ShareFetch: the number of this delivery, from 1. */
+  readonly deliveryCount?: number;
 }
 
 /**
@@ -149,7 +165,7 @@ export interface ListOffsetsEvent extends EventOrigin {
 }
 
 /**
- * An OffsetCommit or TxnOffsetCommit request. It is recorded with the coordinator's result, before a fault
+ * An OffsetCommit, TxnOffsetCommit or AlterShareGroupOffsets request. It is recorded with the coordinator's result, before a fault
  * can withhold or change the response: a commit moves the group whether or not the client learns of it.
  */
 export interface OffsetCommitEvent extends EventOrigin {
@@ -187,7 +203,7 @@ export interface SubscriptionEvent extends EventOrigin {
 }
 
 /**
- * The assignment in a consumer's SyncGroup or ConsumerGroupHeartbeat response. It replaces the
+ * The assignment in a SyncGroup, ConsumerGroupHeartbeat or ShareGroupHeartbeat response. It replaces the
  * member's earlier assignment.
  */
 export interface AssignmentEvent extends EventOrigin {
@@ -197,12 +213,25 @@ export interface AssignmentEvent extends EventOrigin {
   /** The generation, or the member epoch (KIP-848). */
   readonly generationId: number;
   readonly partitions: readonly PartitionRef[];
+  /** Set for a share group. */
+  readonly share?: ShareRules | undefined;
 }
 
 /**
- * A member of a share group (KIP-932) has subscribed to topics, or opened a share session for them. Its
- * deliveries and acknowledgements are not recorded.
+ * The arrival of acknowledgements, in a ShareAcknowledge or ShareFetch request. They show what the consumer has decided.
+ * Their result is not recorded: a later delivery shows that one has not taken effect.
  */
+export interface AcknowledgeEvent extends EventOrigin, ShareMember {
+  readonly kind: "acknowledge";
+  /** One element for each run of offsets with the same type. */
+  readonly partitions: readonly (PartitionRef & {
+    readonly first: number;
+    readonly last: number;
+    readonly type: (typeof ACKNOWLEDGE_TYPES)[number];
+  })[];
+}
+
+/** A share consumer whose deliveries the ledger lacks, because its host could not read the group's configs, or did not record any. */
 export interface ShareConsumerEvent extends EventOrigin {
   readonly kind: "share-consumer";
   readonly group: string;

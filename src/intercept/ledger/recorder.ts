@@ -1,7 +1,12 @@
 import { must } from "../../base/assert.ts";
+import { ignore } from "../../base/ignore.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00-produce.ts";
+import type {
+  ShareFetchRequest,
+  ShareFetchResponse,
+} from "../../protocol/messages/78-share-fetch.ts";
 import type { Struct } from "../../protocol/requests/layout.ts";
 import {
   type Call,
@@ -15,7 +20,8 @@ import type { EventOrigin, PartitionRef, PartitionResult } from "./events.ts";
 import type { LedgerHost } from "./host.ts";
 import type { MetadataFeed } from "./metadata-changes.ts";
 import { partitionRefOf, PartitionTable, type TopicKey } from "./partitions.ts";
-import { DESCRIBERS, type RequestLookups } from "./requests.ts";
+import { DESCRIBERS, type EventBody, type RequestLookups } from "./requests.ts";
+import { describeAcknowledgements, describeAcquisition } from "./shares.ts";
 
 /** The request ids of one process start at its process id times this. */
 const REQUEST_IDS_PER_PROCESS = 2 ** 32;
@@ -85,18 +91,18 @@ export class LedgerRecorder {
     });
   }
 
-  #begin({ api, request, context }: Call): Recording | undefined {
+  #begin(call: Call): Recording | undefined {
+    const { api, request, context } = call;
     const { host } = this.#dependencies;
     if (context.clientId === host.exemptClientId) return undefined;
     // The request was decoded with the schema of its API.
     if (api === APIS.produce)
       return { finish: this.#beginProduce(request as ProduceRequest, context) };
+    if (api === APIS.shareFetch || api === APIS.shareAcknowledge) return this.#beginShare(call);
     const describe = DESCRIBERS.get(api)?.(request, this.#dependencies, context);
     if (describe === undefined) return undefined;
-    const write = (sent: Parameters<Finish>[0], extra = {}): void => {
-      const body = describe(typeof sent === "string" ? null : sent);
-      if (body !== null) host.writeEvent(Object.assign(this.#originOf(context), body, extra));
-    };
+    const write = (sent: Parameters<Finish>[0], extra = {}): void =>
+      this.#write(context, describe(typeof sent === "string" ? null : sent), extra);
     let effectMs: number | undefined;
     if (api === APIS.offsetCommit || api === APIS.txnOffsetCommit) {
       return {
@@ -116,6 +122,26 @@ export class LedgerRecorder {
       },
       finish: (sent) => write(sent, { effectMs }),
     };
+  }
+
+  /** The casts are safe because the request was decoded with the schema of its API, and the handler follows it too. */
+  #beginShare({ api, request, context }: Call): Recording | undefined {
+    const lookups = this.#dependencies;
+    const shared = request as ShareFetchRequest;
+    const arrivalMs = lookups.host.nowMs();
+    this.#write(context, describeAcknowledgements(shared, lookups));
+    if (api !== APIS.shareFetch) return undefined;
+    const onServed = (response: Struct): void =>
+      this.#write(
+        context,
+        describeAcquisition(shared, response as ShareFetchResponse, lookups, arrivalMs),
+      );
+    return { onServed, finish: ignore };
+  }
+
+  #write(context: CallContext, body: EventBody | null, extra = {}): void {
+    if (body !== null)
+      this.#dependencies.host.writeEvent(Object.assign(this.#originOf(context), body, extra));
   }
 
   /** Returns the call with a handler that also passes its response to `onServed`. */

@@ -36,7 +36,10 @@ import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from "../../protocol/messages/68-consumer-group-heartbeat.ts";
-import type { ShareFetchRequest } from "../../protocol/messages/78-share-fetch.ts";
+import type {
+  AlterShareGroupOffsetsRequest,
+  AlterShareGroupOffsetsResponse,
+} from "../../protocol/messages/91-alter-share-group-offsets.ts";
 import {
   type ConsumerProtocolAssignment,
   consumerProtocolAssignment,
@@ -54,7 +57,7 @@ import {
   isControl,
   isTransactional,
 } from "../../protocol/records/batch.ts";
-import type { CallContext, FetchSessionLookup } from "../call.ts";
+import type { CallContext, FetchSessionLookup, ShareRules, ShareRulesLookup } from "../call.ts";
 import type {
   DeliveredBatch,
   EventOrigin,
@@ -80,10 +83,11 @@ import {
 export interface RequestLookups {
   readonly topics: Topics;
   readonly fetchSessions: Pick<FetchSessionLookup, "targetsOf">;
+  readonly shareRulesOf: ShareRulesLookup;
 }
 
 type WithoutOrigin<Event> = Event extends unknown ? Omit<Event, keyof EventOrigin> : never;
-type EventBody = WithoutOrigin<Exclude<LedgerEvent, ProduceEvent | ProduceResultEvent>>;
+export type EventBody = WithoutOrigin<Exclude<LedgerEvent, ProduceEvent | ProduceResultEvent>>;
 
 /** Returns a request's event, if it has one. `response` is null if none is sent. */
 type Finish<Response> = (response: Response | null) => EventBody | null;
@@ -107,11 +111,13 @@ export const DESCRIBERS: ReadonlyMap<Api, Describe<Struct, Struct>> = new Map([
   describer(APIS.offsetFetch, describeOffsetFetch),
   describer(APIS.joinGroup, describeJoinGroup),
   describer(APIS.syncGroup, describeSyncGroup),
-  describer(APIS.consumerGroupHeartbeat, describeConsumerGroupHeartbeat),
-  describer(APIS.shareGroupHeartbeat, ({ groupId, subscribedTopicNames }) =>
-    describeShareConsumer(groupId, subscribedTopicNames ?? []),
+  describer(APIS.consumerGroupHeartbeat, (request, { topics }) =>
+    describeHeartbeat(request, topics),
   ),
-  describer(APIS.shareFetch, describeShareFetch),
+  describer(APIS.shareGroupHeartbeat, (request, { topics, shareRulesOf }) =>
+    describeHeartbeat(request, topics, shareRulesOf(request.groupId)),
+  ),
+  describer(APIS.alterShareGroupOffsets, describeShareReset),
   describer(APIS.initProducerId, describeInitProducerId),
   describer(APIS.endTxn, describeEndTxn),
   describer(APIS.deleteRecords, describeDeleteRecords),
@@ -179,7 +185,7 @@ function describeFetch(
   };
 }
 
-function deliveredBatchesOf(records: Buffer): DeliveredBatch[] {
+export function deliveredBatchesOf(records: Buffer): DeliveredBatch[] {
   const batches: DeliveredBatch[] = [];
   const endPosition = completeBatchesBytes(records);
   for (let at = 0; at < endPosition; at += batchSizeBytes(records, at)) {
@@ -300,9 +306,10 @@ function decodeEmbedded<Schema extends Message>(
   }
 }
 
-function describeConsumerGroupHeartbeat(
-  request: ConsumerGroupHeartbeatRequest,
-  { topics }: RequestLookups,
+function describeHeartbeat(
+  request: Pick<ConsumerGroupHeartbeatRequest, "groupId" | "memberId">,
+  topics: Topics,
+  share?: ShareRules,
 ): Finish<ConsumerGroupHeartbeatResponse> {
   return (response) => {
     if (response?.errorCode !== 0 || !response.assignment) return null;
@@ -314,22 +321,50 @@ function describeConsumerGroupHeartbeat(
       partitions: response.assignment.topicPartitions.flatMap((assigned) =>
         assigned.partitions.map((index) => partitionRefOf(topics, assigned, index)),
       ),
+      ...(share && { share: recordedOf(share) }),
     };
   };
 }
 
-/** A member may have joined before the ledger began, but its share session is no older than its connection. */
-function describeShareFetch(
-  request: ShareFetchRequest,
-  { topics }: RequestLookups,
-): Finish<unknown> {
-  const opened = request.shareSessionEpoch === 0 ? request.topics : [];
-  const names = opened.flatMap(({ topicId }) => topics.topicById(topicId)?.name ?? []);
-  return describeShareConsumer(request.groupId ?? "", names);
+/** Leaves out the further configs that a host's object may have. */
+export function recordedOf(rules: ShareRules): ShareRules {
+  const {
+    lockDurationMs,
+    deliveryCountLimit,
+    autoOffsetReset,
+    deadLetterTopic,
+    copiesDeadLetters,
+  } = rules;
+  return {
+    lockDurationMs,
+    deliveryCountLimit,
+    autoOffsetReset,
+    deadLetterTopic,
+    copiesDeadLetters,
+  };
 }
 
-function describeShareConsumer(group: string, topics: readonly string[]): Finish<unknown> {
-  return () => (topics.length === 0 ? null : { kind: "share-consumer", group, topics });
+/** An operator's reset of a share group moves it as a commit from outside the group does. */
+function describeShareReset(
+  { groupId: group, topics }: AlterShareGroupOffsetsRequest,
+  lookups: RequestLookups,
+): Finish<AlterShareGroupOffsetsResponse> {
+  const named = <Entry>(all: readonly { topicName: string; partitions: Entry[] }[]) => ({
+    topics: all.map(({ topicName: name, partitions }) => ({ name, partitions })),
+  });
+  const match = matchPartitions(lookups.topics, named(topics));
+  return (response) => ({
+    kind: "offset-commit",
+    group,
+    memberId: "",
+    generationId: -1,
+    transaction: null,
+    partitions: match(response && named(response.responses)).map(({ ref, requested, result }) => ({
+      offset: clampInt64(requested.startOffset),
+      isAcknowledged: result?.errorCode === 0,
+      ...ref,
+    })),
+  });
 }
 
 function describeInitProducerId(request: InitProducerIdRequest): Finish<InitProducerIdResponse> {

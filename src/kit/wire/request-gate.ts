@@ -1,5 +1,5 @@
 import { SystemClock } from "../../base/clock.ts";
-import type { RequestRecord, RequestRule } from "../../intercept/faults/rules.ts";
+import { actsAs, type RequestRecord, type RequestRule } from "../../intercept/faults/rules.ts";
 import type { BrokerMessage, NodeCallInput } from "../../server/process/parent.ts";
 
 const clock = new SystemClock();
@@ -140,7 +140,7 @@ export class GateQueue<Node extends GateNode> {
   hold(apis: readonly string[]): void {
     this.#apis = apis;
     this.#onApisChanged();
-    for (const request of this.#held) if (!apis.includes(request.api)) this.release(request);
+    for (const request of this.#held) if (!this.#selects(request)) this.release(request);
   }
 
   /** Releases all requests, and holds no further ones. */
@@ -186,7 +186,7 @@ export class GateQueue<Node extends GateNode> {
   admit(request: GatedRequest<Node>): void {
     const aside = [...this.#aside].find(([filter]) => isSelected(filter, request))?.[1];
     if (aside !== undefined) aside.push(request);
-    else if (this.#apis.includes(request.api)) {
+    else if (this.#selects(request)) {
       this.#held = [...this.#held, request];
       this.#wake?.();
     } else this.#passOn(request);
@@ -197,6 +197,10 @@ export class GateQueue<Node extends GateNode> {
     this.#held = this.#held.filter(isElsewhere);
     for (const [filter, requests] of this.#aside)
       this.#aside.set(filter, requests.filter(isElsewhere));
+  }
+
+  #selects(request: GatedRequest<Node>): boolean {
+    return this.#apis.some((api) => actsAs(request, api));
   }
 }
 

@@ -13,6 +13,9 @@ import {
   wideInt64,
 } from "../codec/schema.ts";
 
+/** The types of acknowledgement, in the order of their ids. `gap` is for an offset without a record. */
+export const ACKNOWLEDGE_TYPES = ["gap", "accept", "release", "reject", "renew"] as const;
+
 /** Kafka's ShareAcknowledgeRequest. */
 export const shareAcknowledgeRequest = request(
   "ShareAcknowledge",

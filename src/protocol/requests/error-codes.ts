@@ -22,9 +22,9 @@ function visitorOf(fields: Fields): Visit | null {
       // An omitted error code means NONE.
       return [(value, report) => report((value as { errorCode?: number }).errorCode ?? 0)];
     }
-    // Only AddPartitionsToTxn uses this name.
-    if (name === "partitionErrorCode") {
-      return [(value, report) => report((value as { partitionErrorCode: number })[name])];
+    // Only AddPartitionsToTxn and ShareFetch use these names.
+    if (name === "partitionErrorCode" || name === "acknowledgeErrorCode") {
+      return [(value, report) => report((value as Record<typeof name, number>)[name])];
     }
     const visit = partVisitorOf(field);
     if (visit === null) return [];

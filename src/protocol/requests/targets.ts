@@ -17,7 +17,7 @@ export interface TargetName {
 
 /** Kafka's `ConfigResource.Type.TOPIC` and `GROUP`, and `CoordinatorType.GROUP` and `TRANSACTION`. */
 export const TOPIC_RESOURCE = 2;
-const GROUP_RESOURCE = 32;
+export const GROUP_RESOURCE = 32;
 const GROUP_COORDINATOR = 0;
 const TRANSACTION_COORDINATOR = 1;
 

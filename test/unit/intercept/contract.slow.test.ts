@@ -374,7 +374,7 @@ function ledgerTests(): void {
     expect([end?.isAcknowledged, end?.effectMs !== undefined]).toEqual([false, hasEffect]);
   });
 
-  test("records a share consumer's subscription and its new share session", async () => {
+  test("records a share consumer's deliveries, and its acknowledgements even if a fault fails them", async () => {
     const { topic, client } = await newTopic();
     const metadata = {
       topics: [{ name: topic, topicId: ZERO_UUID }],
@@ -382,25 +382,53 @@ function ledgerTests(): void {
     };
     const { topicId } = (await client.request(APIS.metadata, 12, metadata)).topics[0]!;
     const member = { groupId: "workers", memberId: "AAAAAAAAAAAAAAAAAAAAAg" };
-    await client.request(APIS.shareGroupHeartbeat, 1, {
-      ...member,
-      memberEpoch: 0,
-      subscribedTopicNames: [topic],
-    });
-    for (const shareSessionEpoch of [0, 1]) {
-      await client.request(APIS.shareFetch, 1, {
+    const join = { ...member, memberEpoch: 0, subscribedTopicNames: [topic] };
+    await client.request(APIS.findCoordinator, 3, { key: "workers", keyType: 0 });
+    await until(async () => {
+      const { assignment } = await client.request(APIS.shareGroupHeartbeat, 1, join);
+      return (assignment?.topicPartitions.length ?? 0) > 0;
+    }, "the member has partitions");
+    let shareSessionEpoch = 0;
+    const fetch = async (acknowledgementBatches: object[] = []) => {
+      const { responses } = await client.request(APIS.shareFetch, 1, {
         ...member,
-        shareSessionEpoch,
+        shareSessionEpoch: shareSessionEpoch++,
         maxWaitMs: 0,
         minBytes: 1,
         maxRecords: 1,
         batchSize: 1,
-        topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
+        topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
         forgottenTopicsData: [],
       });
-    }
-    const event = { group: "workers", topics: [topic] };
-    expect(ledger.eventsOf("share-consumer")).toMatchObject([event, event]);
+      return responses[0]?.partitions[0];
+    };
+    let offset = -1;
+    await until(async () => {
+      client.send(produceFrame(topic, [0]));
+      await client.next();
+      offset = (await fetch())?.acquiredRecords[0]?.firstOffset ?? -1;
+      return offset >= 0;
+    }, "the member has acquired a record");
+    expect(ledger.eventsOf("fetch").at(-1)).toMatchObject({
+      share: { group: "workers", deliveryCountLimit: 5, lockDurationMs: 30_000 },
+      partitions: [{ topic, fetchOffset: offset, deliveryCount: 1 }],
+    });
+
+    const accept = [{ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [1] }];
+    const failure = "COORDINATOR_NOT_AVAILABLE";
+    faults.inject({ api: "ShareAcknowledge", action: "error", error: failure });
+    expect(await fetch(accept)).toMatchObject({
+      errorCode: 0,
+      acknowledgeErrorCode: errorCode(failure),
+    });
+    faults.rules.length = 0;
+    // The member still holds the record, and its session goes on.
+    const release = [{ ...accept[0], acknowledgeTypes: [2] }];
+    expect(await fetch(release)).toMatchObject({ acknowledgeErrorCode: 0 });
+    expect(ledger.eventsOf("acknowledge").flatMap(({ partitions }) => partitions)).toMatchObject([
+      { topic, first: offset, last: offset, type: "accept" },
+      { topic, first: offset, last: offset, type: "release" },
+    ]);
   });
 
   test("records how a client introduces itself", async () => {

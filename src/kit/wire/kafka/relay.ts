@@ -62,11 +62,12 @@ export class Relay implements ExchangeHandler {
   constructor(dependencies: RelayDependencies, broker: UpstreamBroker, host: InterceptorHost) {
     this.#dependencies = dependencies;
     this.#broker = broker;
-    const { view } = dependencies.watcher;
+    const { view, shareRulesOf } = dependencies.watcher;
     const fetchSessions = this.#fetchSessions;
     const injector = new FaultInjector({
       host: faultsWhileOpen(host.faults, () => !this.#isClosed),
       fetchSessions,
+      shareRulesOf,
       clock: dependencies.clock,
       // A delayed response is in flight, which each connection limits itself.
       budget: new MemoryBudget(0),
@@ -79,6 +80,7 @@ export class Relay implements ExchangeHandler {
         host: ledgerWhileOpen(host.ledger, () => !this.#isClosed),
         injector,
         fetchSessions,
+        shareRulesOf,
         metadataFeed: view.newFeed(),
         nodeId: broker.nodeId,
         topics: view,
@@ -95,7 +97,11 @@ export class Relay implements ExchangeHandler {
   }
 
   prepare({ api, request }: Exchange): Promise<void> | undefined {
-    return this.#lookUpUnknown(topicsInRequest(api, request));
+    const topics = this.#lookUpUnknown(topicsInRequest(api, request));
+    if (api !== APIS.shareFetch && api !== APIS.shareGroupHeartbeat) return topics;
+    const group = String(request["groupId"]);
+    const rules = this.#dependencies.watcher.lookUpShareRules(this.#broker, group);
+    return rules?.then(() => topics) ?? topics;
   }
 
   serve(exchange: Exchange, connection: object): Promise<CallResult> {

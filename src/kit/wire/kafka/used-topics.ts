@@ -18,6 +18,7 @@ const IN_REQUEST = new Map<Api, Lister>([
   inRequest(APIS.txnOffsetCommit, ({ topics }) => topics),
   inRequest(APIS.deleteRecords, ({ topics }) => topics),
   inRequest(APIS.shareFetch, ({ topics }) => topics),
+  inRequest(APIS.shareAcknowledge, ({ topics }) => topics),
 ]);
 
 const IN_RESPONSE = new Map<Api, Lister>([
@@ -31,6 +32,7 @@ const IN_RESPONSE = new Map<Api, Lister>([
       : [],
   ),
   inResponse(APIS.consumerGroupHeartbeat, ({ assignment }) => assignment?.topicPartitions ?? []),
+  inResponse(APIS.shareGroupHeartbeat, ({ assignment }) => assignment?.topicPartitions ?? []),
 ]);
 
 const REPLACED = new Map<Api, Lister>([

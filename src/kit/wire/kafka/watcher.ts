@@ -5,12 +5,14 @@ import { ignore } from "../../../base/ignore.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { SendRequest } from "../../../client/send-request.ts";
 import { within } from "../../../client/wait.ts";
+import type { ShareRules, ShareRulesLookup } from "../../../intercept/call.ts";
 import type { TopicKey } from "../../../intercept/ledger/partitions.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../../protocol/topic-names.ts";
 import { describeDurability } from "./durability.ts";
+import { describeShareRules } from "./share-rules.ts";
 import { type ReportedTopic, TopicView } from "./topic-view.ts";
 import type { UpstreamBroker } from "./types.ts";
 
@@ -20,6 +22,8 @@ const MAX_WAIT_MS = 3_000;
 const CONFIG_INTERVAL_MS = 5_000;
 /** How long clients do not wait for a broker again after it has failed to describe their topics. */
 const LOOKUP_BACKOFF_MS = 1_000;
+/** How long the configs of a share group count as current. */
+const SHARE_RULES_MS = 1_000;
 /** Earlier versions cannot turn off the auto-creation of topics. */
 const METADATA_VERSIONS = { first: 4, last: 12 };
 
@@ -46,6 +50,11 @@ export class MetadataWatcher {
   readonly #backoffs = new Map<string, number>();
   /** The lookups in flight, by broker and topics, each with the one that waits to follow it. */
   readonly #lookups = new Map<string, { readonly done: Promise<void>; next?: Promise<void> }>();
+  /** By share group, its configs as last read, and the latest attempt to read them. */
+  readonly #shareRules = new Map<
+    string,
+    { rules?: ShareRules; dueMs: number; read?: Promise<void> }
+  >();
   #pollCount = 0;
   #configsDueMs = 0;
   #timer: Timer | null = null;
@@ -110,6 +119,20 @@ export class MetadataWatcher {
     if (responses.includes(undefined)) {
       this.#backoffs.set(lookup, clock.nowMs() + LOOKUP_BACKOFF_MS);
     }
+  }
+
+  readonly shareRulesOf: ShareRulesLookup = (group) => this.#shareRules.get(group)?.rules;
+
+  /** Reads a share group's configs unless they are current. After a failure, the earlier ones stay. Never rejects. */
+  lookUpShareRules(broker: UpstreamBroker, group: string): Promise<void> | undefined {
+    const { clock, senderTo } = this.#dependencies;
+    const entry = this.#shareRules.getOrInsert(group, { dueMs: 0 });
+    if (clock.nowMs() < entry.dueMs) return entry.rules ? undefined : entry.read;
+    entry.dueMs = clock.nowMs() + SHARE_RULES_MS;
+    entry.read = this.#tryWithin(describeShareRules(senderTo(broker), group)).then((rules) => {
+      if (rules !== undefined) entry.rules = rules;
+    });
+    return entry.read;
   }
 
   /** Learns from topics in a client's Metadata response, if they have ids and therefore leader epochs. */
@@ -182,7 +205,7 @@ export class MetadataWatcher {
   }
 
   /** Resolves with undefined if a sample fails or is slow. A slow one is still applied when it arrives. */
-  #tryWithin(sample: Promise<MetadataResponse>): Promise<MetadataResponse | undefined> {
+  #tryWithin<T>(sample: Promise<T>): Promise<T | undefined> {
     const { clock, logger } = this.#dependencies;
     return within(MAX_WAIT_MS, sample, clock).catch((error: unknown) => {
       logger.debug({ error }, "Failed to read a broker's metadata");

@@ -2,7 +2,10 @@
 import type { Uuid } from "../../../base/ids.ts";
 import { clampInt64 } from "../../../base/int64.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
-import type { ShareAcknowledgeRequest } from "../../../protocol/messages/79-share-acknowledge.ts";
+import {
+  ACKNOWLEDGE_TYPES,
+  type ShareAcknowledgeRequest,
+} from "../../../protocol/messages/79-share-acknowledge.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import { INVALID_MEMBER_ID, isValidMemberId } from "../../share/contract.ts";
 import type { SharePartitionManager } from "../../share/delivery/manager.ts";
@@ -11,7 +14,7 @@ import {
   partitionKeyOf,
   type ShareSession,
 } from "../../share/delivery/sessions.ts";
-import { ACKNOWLEDGE_TYPES, type Acknowledgement } from "../../share/partition/acknowledgement.ts";
+import { type Acknowledgement } from "../../share/partition/acknowledgement.ts";
 import { type Offsets, sizeOf } from "../../share/partition/ranges.ts";
 import type { RequestContext } from "../api-handler.ts";
 import { LEADERSHIP_ERRORS, LeaderHints, type LeaderLookup } from "./leader-hints.ts";

@@ -1,9 +1,7 @@
 // Checks a member's acknowledgements against the state of a share partition, with Kafka's errors.
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
+import type { ACKNOWLEDGE_TYPES } from "../../../protocol/messages/79-share-acknowledge.ts";
 import type { Offsets, Ranges } from "./ranges.ts";
-
-/** The types of acknowledgement, in the order of their ids. `gap` is for an offset without a record. */
-export const ACKNOWLEDGE_TYPES = ["gap", "accept", "release", "reject", "renew"] as const;
 
 export type AcknowledgeType = (typeof ACKNOWLEDGE_TYPES)[number];
 

@@ -1,3 +1,4 @@
+import { ACKNOWLEDGE_TYPES } from "../../../../src/protocol/messages/79-share-acknowledge.ts";
 import type { CheckResult } from "../../../../src/sim/runtime/check-result.ts";
 import type { Coverage } from "./coverage.ts";
 import type { GroupOptions, SharePlan } from "./plan.ts";

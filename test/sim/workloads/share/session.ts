@@ -3,6 +3,7 @@ import type { Uuid } from "../../../../src/base/ids.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import { errorName, type ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { ShareFetchResponse } from "../../../../src/protocol/messages/78-share-fetch.ts";
+import { ACKNOWLEDGE_TYPES } from "../../../../src/protocol/messages/79-share-acknowledge.ts";
 import { isControl } from "../../../../src/protocol/records/batch.ts";
 import { splitBatches } from "../../../../src/protocol/records/fetched-batches.ts";
 import { ConnectionLostError, type SimClient } from "../../../../src/sim/clients/client.ts";
@@ -11,7 +12,6 @@ import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import { decodeRecords } from "../data/committed-log.ts";
 import type { ShareChecks } from "./checks.ts";
 import {
-  ACKNOWLEDGE_TYPES,
   type AcknowledgeOutcome,
   type AcknowledgeType,
   type Acquired,

@@ -2,6 +2,7 @@ import { readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { type Uuid, uuidFromBytes, ZERO_UUID } from "../../../../src/base/ids.ts";
 import type { Call } from "../../../../src/intercept/call.ts";
+import { ShareSession } from "../../../../src/intercept/faults/share-requests.ts";
 import { type Api, APIS } from "../../../../src/protocol/apis.ts";
 import { codecFor } from "../../../../src/protocol/codec/codec.ts";
 import { type Field, type Fields, includesVersion } from "../../../../src/protocol/codec/schema.ts";
@@ -84,8 +85,8 @@ const EXPECTED: Readonly<Record<string, readonly [names: string, errorPath: stri
   ConsumerGroupDescribe: ["group", "groups"],
   ShareGroupHeartbeat: ["group", ""],
   ShareGroupDescribe: ["group", "groups"],
-  ShareFetch: ["topic partition group", ""],
-  ShareAcknowledge: ["topic partition group", ""],
+  ShareFetch: ["topic partition group", "responses.partitions"],
+  ShareAcknowledge: ["topic partition group", "responses.partitions"],
   DescribeShareGroupOffsets: ["topic partition group", "groups"],
   AlterShareGroupOffsets: ["topic partition group", ""],
   DeleteShareGroupOffsets: ["topic group", ""],
@@ -119,10 +120,15 @@ function setUp(api: Api, apiVersion: number, body: Struct, handle: Call["handle"
   } as RequestContext;
   const topicNames = new Map([[TOPIC_ID, "x"]]);
   const topicNameOf = (id: Uuid) => topicNames.get(id);
+  const session = new ShareSession();
   const requestOf = (value: Struct) => {
     const codec = codecFor(api.request, apiVersion);
     const call = { api, context, handle, request: codec.decode(codec.encode(value)) };
-    return new ClientRequest(call, { fetchSessions, topicNameOf });
+    return new ClientRequest(
+      call,
+      { fetchSessions, topicNameOf, shareRulesOf: () => undefined },
+      session,
+    );
   };
   /** Fails a request, and returns the response as a client decodes it. */
   const fail = async (
@@ -149,6 +155,13 @@ function versionsOf({ minVersion, maxVersion }: Api): number[] {
   return Array.from({ length: maxVersion - minVersion + 1 }, (_, index) => minVersion + index);
 }
 
+const SHARE_SERVED = {
+  throttleTimeMs: 0,
+  errorCode: 0,
+  acquisitionLockTimeoutMs: 1,
+  nodeEndpoints: [],
+};
+
 describe("every API", () => {
   test("the list of served APIs matches the handlers, and each has expectations here", () => {
     const keys = readdirSync("src/server/api/handlers").flatMap((file) =>
@@ -162,8 +175,17 @@ describe("every API", () => {
   test.each(apis)("$name: finds its targets and fails in every version", async (api) => {
     const [names, errorPath] = EXPECTED[api.name]!;
     for (const version of versionsOf(api)) {
-      const served = { brokers: [], responses: [], topics: [] };
-      const body = sampleOf(api.request.fields, version);
+      const served = {
+        brokers: [],
+        responses: [],
+        topics: [],
+        ...(api.name.startsWith("Share") && SHARE_SERVED),
+      };
+      // A partition that a ShareFetch also forgets is no longer its target.
+      const body = {
+        ...sampleOf(api.request.fields, version),
+        ...(api === APIS.shareFetch && { forgottenTopicsData: [] }),
+      };
       const { request, fail } = setUp(api, version, body, () => served);
       const partitions = names.includes("partition") ? [7] : [];
       expect(request.record(null), `v${version}`).toMatchObject({
@@ -202,24 +224,56 @@ describe("every API", () => {
 });
 
 describe("error responses", () => {
-  test.each([APIS.shareFetch, APIS.shareAcknowledge])(
-    "an error for one partition fails a whole $name request, with its acknowledgements",
-    async (api: Api) => {
-      const partitions = [0, 1].map((partitionIndex) => ({
-        partitionIndex,
-        acknowledgementBatches: [],
-      }));
-      const body = {
-        ...sampleOf(api.request.fields, 2),
-        topics: [{ topicId: TOPIC_ID, partitions }],
-      };
-      const { fail } = setUp(api, 2, body, () => expect.unreachable("the handler has run"));
-      expect(await fail({ topic: "x", partition: 1 })).toMatchObject({
-        errorCode: CODE,
+  describe("of a share consumer", () => {
+    const acknowledgementBatches = [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }];
+    const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, acknowledgementBatches }));
+    const bodyOf = (api: Api) => ({
+      ...sampleOf(api.request.fields, 2),
+      topics: [{ topicId: TOPIC_ID, partitions }],
+      forgottenTopicsData: [],
+    });
+
+    test.each([
+      [APIS.shareAcknowledge, "ShareAcknowledge", { errorCode: CODE }, undefined],
+      [APIS.shareFetch, "OffsetCommit", { errorCode: 0, acknowledgeErrorCode: CODE }, 7],
+      [APIS.shareFetch, "ShareFetch", { errorCode: CODE, acknowledgeErrorCode: CODE }, 0],
+    ])(
+      "fail one partition, and withhold its acknowledgements (%#)",
+      async (api, name, result, maxRecords) => {
+        const handled: Struct[] = [];
+        const { fail } = setUp(api, 2, bodyOf(api), (request) => {
+          handled.push(request);
+          return { ...SHARE_SERVED, responses: [] };
+        });
+        expect(await fail({ api: name, topic: "x", partition: 1 })).toMatchObject({
+          errorCode: 0,
+          responses: [{ partitions: [{ partitionIndex: 1, ...result }] }],
+        });
+        const kept = [{ acknowledgementBatches }, { acknowledgementBatches: [] }];
+        expect(handled).toMatchObject([{ topics: [{ partitions: kept }] }]);
+        expect(handled[0]?.["maxRecords"]).toBe(maxRecords);
+      },
+    );
+
+    test("fail the whole request with an error of the session", async () => {
+      const { fail } = setUp(APIS.shareFetch, 2, bodyOf(APIS.shareFetch), () =>
+        expect.unreachable(),
+      );
+      expect(await fail({ error: "SHARE_SESSION_NOT_FOUND" })).toMatchObject({
+        errorCode: errorCode("SHARE_SESSION_NOT_FOUND"),
         responses: [],
       });
-    },
-  );
+    });
+
+    test("reach the partitions of the session that a request does not list", () => {
+      const { request, requestOf } = setUp(APIS.shareFetch, 2, bodyOf(APIS.shareFetch));
+      const later = requestOf({ ...bodyOf(APIS.shareFetch), topics: [] });
+      const apis = ["Fetch", "OffsetCommit", "ListOffsets"];
+      const matches = (each: ClientRequest) =>
+        apis.filter((api) => each.matches({ api, topic: "x", partition: 1 }));
+      expect([matches(request), matches(later)]).toEqual([apis, ["Fetch"]]);
+    });
+  });
 
   const produce = {
     acks: -1,

@@ -75,6 +75,7 @@ function setUp(action: Action, times = Infinity) {
     clock,
     budget,
     fetchSessions: newFetchSessions(),
+    shareRulesOf: () => undefined,
     topicNameOf: () => undefined,
   });
   const dispatcher = new Dispatcher(

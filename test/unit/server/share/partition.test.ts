@@ -1,10 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import { ACKNOWLEDGE_TYPES } from "../../../../src/protocol/messages/79-share-acknowledge.ts";
 import { DELIVERY_STATES, type StateBatch } from "../../../../src/server/share/contract.ts";
-import {
-  ACKNOWLEDGE_TYPES,
-  type AcknowledgeType,
-} from "../../../../src/server/share/partition/acknowledgement.ts";
+import { type AcknowledgeType } from "../../../../src/server/share/partition/acknowledgement.ts";
 import type {
   AcquisitionLimits,
   LogBatch,
