@@ -180,6 +180,7 @@ async function waitForJoin(
 export async function freezeApplication(
   context: StepContext,
   clientPort: number | null,
+  durationMs = TAKEOVER_WORK_MS,
 ): Promise<boolean> {
   const { session, log } = context;
   return withInstance(context, clientPort, async (instance) => {
@@ -197,7 +198,7 @@ export async function freezeApplication(
         : "no other member";
       log(`Its session in group ${JSON.stringify(group)} expired, and ${outcome} took over.`);
     }
-    await delay(clock, TAKEOVER_WORK_MS);
+    await session.failRequestsFor(durationMs, []);
     context.application?.noteEviction?.(instance.name, groups);
   });
 }

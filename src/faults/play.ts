@@ -110,7 +110,8 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim & Strength)
     crashApplicationIf: (port, decide) => crashApplicationIf(context, port, decide),
     restartApplication: (request, whileDown) =>
       restartApplication(context, request ?? null, whileDown && { whileDown }),
-    freezeApplication: (request) => freezeApplication(context, request?.clientPort ?? null),
+    freezeApplication: (request, durationMs) =>
+      freezeApplication(context, request?.clientPort ?? null, durationMs),
     unblockApplication: () => unblockApplication(context),
     async waitForFailover(request) {
       await waitForFailover(context, request);

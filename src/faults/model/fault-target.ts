@@ -10,13 +10,16 @@ import type {
 /**
  * The APIs whose requests can trigger a fault, each with the broker that serves it: the partition's
  * leader, the group coordinator, the transaction coordinator or any broker. Any broker also serves
- * an InitProducerId request without a transactional id.
+ * an InitProducerId request without a transactional id. A share consumer's requests also trigger the faults for their
+ * counterparts in a consumer group (`actsAs`).
  */
 export const TRIGGER_APIS = {
   Produce: "leader",
   Fetch: "leader",
   ListOffsets: "leader",
   OffsetForLeaderEpoch: "leader",
+  ShareFetch: "leader",
+  ShareAcknowledge: "leader",
   OffsetCommit: "group",
   OffsetFetch: "group",
   JoinGroup: "group",
@@ -24,6 +27,7 @@ export const TRIGGER_APIS = {
   Heartbeat: "group",
   LeaveGroup: "group",
   ConsumerGroupHeartbeat: "group",
+  ShareGroupHeartbeat: "group",
   TxnOffsetCommit: "group",
   InitProducerId: "transaction",
   AddPartitionsToTxn: "transaction",
@@ -52,7 +56,10 @@ export interface HeldCall {
 
 /** A Kafka request that waits at the broker which is to serve it. */
 export interface HeldRequest extends HeldCall {
+  /** The API of the query that has selected it. */
   readonly api: TriggerApi;
+  /** For a ShareFetch, how long its records will be locked, in milliseconds. */
+  readonly lockMs?: number | undefined;
   readonly clientId: string | null;
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
@@ -61,12 +68,13 @@ export interface HeldRequest extends HeldCall {
   /** Whether it is a Produce request with acks=all, which cannot succeed while replication is stalled. */
   readonly isAcksAll: boolean;
   /**
-   * The partition on which it acts. For a request to a coordinator, this is one of the internal topic. A request
+   * The partition on which it acts. For a request to a coordinator, this is one of the internal topic, and for an
+   * acknowledgement that acts as OffsetCommit, the one of `__share_group_state` that stores it. A request
    * that any broker can serve has the topic "" and the partition -1, and its receiver is the only replica.
    */
   readonly topic: string;
   readonly partition: number;
-  /** The node that holds the request. It is the leader, unless a consumer fetches from a follower. */
+  /** The node that holds the request. It is the leader, except for a fetch from a follower and for such an acknowledgement. */
   readonly node: number;
   /** The partition's leader. */
   readonly leader: number;

@@ -190,8 +190,8 @@ export interface ScenarioRun extends SessionSteps {
     request?: HeldRequest | Hold,
     whileDown?: () => Promise<unknown>,
   ): Promise<boolean>;
-  /** Freezes an instance with SIGSTOP until the other members of its groups have taken over. */
-  freezeApplication(request?: Pick<HeldCall, "clientPort">): Promise<boolean>;
+  /** Freezes an instance with SIGSTOP until the other members of its groups have taken over, and for `durationMs` beyond that. */
+  freezeApplication(request?: Pick<HeldCall, "clientPort">, durationMs?: number): Promise<boolean>;
   /**
    * After invalid or unusual input, waits until the application has got past it. If it is blocked, moves its groups past
    * that input as an operator would, or else ends the run. Resolves with whether it was blocked.

@@ -1,8 +1,15 @@
 // Scenarios in which an operator changes a topic or a broker that is in use.
 import { must } from "../../base/assert.ts";
-import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../protocol/topic-names.ts";
+import { isInternalTopic } from "../../protocol/topic-names.ts";
 import type { Removal } from "../model/application.ts";
-import { FETCHES, forServices, partitionOf, rebalance, WRITES } from "../steps/steps.ts";
+import {
+  attractCoordinators,
+  FETCHES,
+  forServices,
+  partitionOf,
+  rebalance,
+  WRITES,
+} from "../steps/steps.ts";
 import type { ClusterOverview, HeldRequest, TopicOverview } from "../model/fault-target.ts";
 import type { Scenario, ScenarioRun } from "../model/types.ts";
 
@@ -117,10 +124,7 @@ export const NEW_BROKER_ADDRESS: Scenario = {
         if (partition >= 0 && !isInternalTopic(topic))
           await run.inject({ kind: "move-leader", topic, partition, to: node });
       }
-      const offsets = overview.topics.find(({ name }) => name === GROUP_METADATA_TOPIC);
-      const canCoordinate = offsets?.replicas.every((ids) => ids.includes(node)) === true;
-      for (const group of canCoordinate ? overview.groups : [])
-        await run.inject({ kind: "move-coordinator", group, to: node });
+      await attractCoordinators(run, overview.groups, node);
     };
     await run.allowTraffic();
     await attractClients();

@@ -19,6 +19,8 @@ const TRANSACTION_STARTS: readonly TriggerApi[] = [
 ];
 /** How long clients get to notice the expiry. */
 const REACTION_MS = 500;
+/** Twice the time for which a fetch waits for records by default. Their locks begin within it. */
+const LONG_POLL_MS = 1_000;
 /** How long the retries behind a successful one may take. */
 const RETRIES_MS = 200;
 
@@ -76,6 +78,24 @@ export const TRANSACTION_TIMEOUT: Scenario = {
     if (await run.timeOutTransaction(end)) run.log(`${subject} timed out just before its end.`);
     else run.skip(`${subject} did not time out: it was not open, or its timeout exceeds a minute.`);
     await run.allowTrafficUntilServed(end);
+  },
+};
+
+export const LOCK_EXPIRY: Scenario = {
+  description:
+    "A share consumer is frozen just as it acquires records, until their locks have expired.",
+  estimatedMs: 35_000,
+  stage: "restarting",
+  apis: ["ShareFetch"],
+  needs: ["admin", "application"],
+  isDefault: forServices,
+  appliesTo: forServices,
+  async play(run, fetch) {
+    // The held fetch then has records to acquire.
+    await run.feed?.sendBurst(1, RETRY_WAIT_MS);
+    const { lockMs = 0 } = fetch;
+    if (await run.freezeApplication(fetch, lockMs + LONG_POLL_MS))
+      run.log(`The locks of its records expired after ${lockMs} ms.`);
   },
 };
 

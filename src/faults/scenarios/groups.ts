@@ -1,4 +1,5 @@
 // Scenarios that disturb consumer groups and coordinators.
+import { SHARE_GROUP_STATE_TOPIC } from "../../protocol/topic-names.ts";
 import {
   crashAndDiscard,
   holdOutput,
@@ -153,6 +154,8 @@ async function watchCommits(run: ScenarioRun, hold: Hold, timeoutMs: number): Pr
 async function moveToLoadingCoordinator(run: ScenarioRun, commit: HeldRequest): Promise<void> {
   if (!canMove(run, commit)) return;
   const {
+    topic,
+    partition,
     leader,
     replicas,
     groups: [group],
@@ -166,10 +169,11 @@ async function moveToLoadingCoordinator(run: ScenarioRun, commit: HeldRequest): 
   } as const;
   for (const node of replicas.filter((id) => id !== leader))
     await run.inject({ kind: "disk-fault", node, ...slowRead });
-  await run.inject({
-    kind: "move-coordinator",
-    ...(group === undefined ? { transactionalId } : { group }),
-  });
+  await run.inject(
+    topic === SHARE_GROUP_STATE_TOPIC
+      ? { kind: "move-leader", topic, partition }
+      : { kind: "move-coordinator", ...(group === undefined ? { transactionalId } : { group }) },
+  );
   run.log(
     `Node ${leader} handed over ${partitionOf(commit)} before ${describeCommit(commit)}, and its successor took ${LOADING_MS} ms to read it.`,
   );

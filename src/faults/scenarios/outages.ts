@@ -23,6 +23,7 @@ const RESTART_MS = 5_000;
 const MOVES: Partial<Record<TriggerApi, string>> = {
   Produce: "leader-move",
   Fetch: "leader-move-under-consumer",
+  ShareAcknowledge: "leader-move-under-consumer",
 };
 
 export const LEADER_STAYS_DOWN: Scenario = {

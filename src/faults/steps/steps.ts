@@ -1,5 +1,6 @@
 // Steps that several scenarios share.
 import { ClusterError } from "../../client/errors.ts";
+import { GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC } from "../../protocol/topic-names.ts";
 import type { DiskFailure } from "../model/disk-faults.ts";
 import type { HeldRequest, InjectOptions, TriggerApi } from "../model/fault-target.ts";
 import type { ScenarioRun, Situation } from "../model/types.ts";
@@ -38,9 +39,9 @@ export function partitionOf({
   return `${topic}-${partition}`;
 }
 
-export function describeCommit({ groups, transactionalIds }: HeldRequest): string {
+export function describeCommit({ groups, transactionalIds, topic }: HeldRequest): string {
   return groups.length > 0
-    ? `an offset commit of group ${JSON.stringify(groups[0])}`
+    ? `an ${topic === SHARE_GROUP_STATE_TOPIC ? "acknowledgement" : "offset commit"} of group ${JSON.stringify(groups[0])}`
     : `the end of a transaction of ${JSON.stringify(transactionalIds[0])}`;
 }
 
@@ -186,8 +187,23 @@ export function outageErrorOf({ isAcksAll }: HeldRequest) {
   return isAcksAll ? "NOT_ENOUGH_REPLICAS" : "NOT_LEADER_OR_FOLLOWER";
 }
 
+/** Makes a node the coordinator of groups, if it has a replica of all offsets. */
+export async function attractCoordinators(
+  run: ScenarioRun,
+  groups: readonly string[],
+  to: number,
+): Promise<void> {
+  const offsets = (await run.overview()).topics.find(({ name }) => name === GROUP_METADATA_TOPIC);
+  const canCoordinate = offsets?.replicas.every((ids) => ids.includes(to)) === true;
+  for (const group of canCoordinate ? groups : [])
+    await run.inject({ kind: "move-coordinator", group, to });
+}
+
 /** Kills the coordinator before it responds to a commit. The seed decides whether the commit has taken effect. */
 export async function crashCoordinator(run: ScenarioRun, commit: HeldRequest): Promise<void> {
+  // A share group has two coordinators, which then crash together.
+  if (commit.topic === SHARE_GROUP_STATE_TOPIC)
+    await attractCoordinators(run, commit.groups, commit.leader);
   const takesEffect = run.choose(2) === 0;
   if (takesEffect) await run.failRequest(commit, WITHHOLD);
   run.log(
@@ -196,11 +212,11 @@ export async function crashCoordinator(run: ScenarioRun, commit: HeldRequest): P
   await killLeader(run, commit);
 }
 
-/** Returns a held write, or else a held fetch. A write exposes more, but an idle consumer fetches far more often. */
+/** Returns a held write or acknowledgement, or else a held fetch. The former expose more, but an idle consumer fetches far more often. */
 export async function writeOrFetch(
   run: ScenarioRun,
   first: HeldRequest,
 ): Promise<HeldRequest | null> {
   if (first.api === "Produce") return first;
-  return (await run.next(WRITES, WRITE_WAIT_MS)) ?? run.next(FETCHES);
+  return (await run.next([...WRITES, "ShareAcknowledge"], WRITE_WAIT_MS)) ?? run.next(FETCHES);
 }

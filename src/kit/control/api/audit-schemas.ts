@@ -36,7 +36,7 @@ const advice = z.object({
   text: z.string(),
   configs: z.array(
     z.object({
-      scope: z.enum(["producer", "consumer", "topic"]),
+      scope: z.enum(["producer", "consumer", "topic", "group"]),
       name: z.string(),
       value: z.string(),
     }),

@@ -1,3 +1,4 @@
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import { FEED_CLIENT_ID, type RunEvent, type RunFact } from "../../../timeline/run-events.ts";
 import { addressText } from "../../../base/address.ts";
 import { SystemClock } from "../../../base/clock.ts";
@@ -26,11 +27,7 @@ const TOPIC_POLL_MS = 250;
 const SERVER_POLL_MS = 1_000;
 /** A crawler connects to any number of servers. */
 const MAX_SERVER_COUNT = 100;
-const CONSUMER_APIS: ReadonlySet<string> = new Set([
-  "Fetch",
-  "JoinGroup",
-  "ConsumerGroupHeartbeat",
-]);
+const CONSUMER_APIS = ["Fetch", "JoinGroup", "ConsumerGroupHeartbeat"];
 
 const clock = new SystemClock();
 
@@ -173,7 +170,8 @@ export class Monitor implements LiveState {
       const instance = await this.#senderOf(request.sender.port, request.timestampMs, seenMs);
       if (instance === "other") continue;
       if (instance?.isDriver !== true) this.#record(request, instance?.name);
-      else if (CONSUMER_APIS.has(request.api)) this.sparedConsumers.add(instance.name);
+      else if (CONSUMER_APIS.some((api) => actsAs(request, api)))
+        this.sparedConsumers.add(instance.name);
     }
   }
 
@@ -217,12 +215,12 @@ export class Monitor implements LiveState {
   async #readLags(): Promise<void> {
     const { client } = this.#dependencies;
     for (const each of this.traffic.committingGroups) {
-      const { name: group, topics } = each;
+      const { name: group, topics, apis } = each;
       const startMs = this.nowMs;
       // The records behind a replaced group's offsets are its successor's work.
       const lag = this.traffic.isReplaced(each)
         ? { pending: 0, committed: 0, offsets: [] }
-        : await groupLag(client, group, [...topics]);
+        : await groupLag(client, group, [...topics], { isShareGroup: apis.has("ShareFetch") });
       if (lag !== null) this.append({ kind: "group-lag", group, startMs, ...lag });
     }
   }

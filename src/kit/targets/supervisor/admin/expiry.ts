@@ -72,7 +72,7 @@ export function groupsWithMembers(
 
 /**
  * Removes members with LeaveGroup, as `Admin.removeMembersFromConsumerGroup` does. That works for both
- * group protocols and for static members. A member that has already left is not an error. Resolves with
+ * protocols of consumer groups and for static members. A member that has already left is not an error. Resolves with
  * whether any was still a member.
  */
 export async function removeMembers(
@@ -87,13 +87,33 @@ export async function removeMembers(
     async ({ send }) => {
       const response = await send(APIS.leaveGroup, 4, { groupId, memberId: "", members });
       if (response instanceof Pending) return response;
-      if (errorName(response.errorCode) === "UNKNOWN_MEMBER_ID") return false;
+      if (errorName(response.errorCode) === "UNKNOWN_MEMBER_ID")
+        return leaveShareGroup(send, groupId, memberIds);
       return (
         pendingIfFailed(response) ??
         response.members.some(({ errorCode }) => errorName(errorCode) === "NONE")
       );
     },
   );
+}
+
+/** A share group knows no LeaveGroup, so its members leave with a heartbeat in their names. Any other group rejects that. */
+async function leaveShareGroup(
+  send: Coordinator["send"],
+  groupId: string,
+  memberIds: readonly string[],
+): Promise<boolean | Pending> {
+  let wasMember = false;
+  for (const memberId of memberIds) {
+    const response = await send(APIS.shareGroupHeartbeat, 1, {
+      groupId,
+      memberId,
+      memberEpoch: -1,
+    });
+    if (response instanceof Pending) return response;
+    wasMember ||= response.errorCode === 0;
+  }
+  return wasMember;
 }
 
 /** Aborts a producer's open transaction, if any, with InitProducerId, as `Admin.fenceProducers` does. */

@@ -6,6 +6,7 @@ import { errorName } from "../../../../protocol/errors/kafka-error.ts";
 import type { DescribeGroupsResponse } from "../../../../protocol/messages/15-describe-groups.ts";
 import type { ConsumerGroupDescribeResponse } from "../../../../protocol/messages/69-consumer-group-describe.ts";
 import { ClusterError } from "../../../../client/errors.ts";
+import type { ShareGroupDescribeResponse } from "../../../../protocol/messages/77-share-group-describe.ts";
 import { type Admin, type Coordinator, pendingIfFailed } from "./admin.ts";
 import { DEFAULT_TIMEOUT_MS, Pending } from "../../../../client/wait.ts";
 import { delay, SystemClock } from "../../../../base/clock.ts";
@@ -19,9 +20,11 @@ import {
 import { unlessTimeout } from "../state/optional-waits.ts";
 
 type ClassicGroup = DescribeGroupsResponse["groups"][number] & { readonly kind: "classic" };
-type ConsumerGroup = ConsumerGroupDescribeResponse["groups"][number] & {
-  readonly kind: "consumer";
-};
+/** A group whose coordinator assigns the partitions: one of the consumer protocol (KIP-848), or a share group. */
+type ConsumerGroup = (
+  | ConsumerGroupDescribeResponse
+  | ShareGroupDescribeResponse
+)["groups"][number] & { readonly kind: "consumer" | "share" };
 type Group = ClassicGroup | ConsumerGroup;
 
 /** The member epochs with which a ConsumerGroupHeartbeat joins and leaves. */
@@ -199,7 +202,7 @@ function newSubscriptionIn(group: ClassicGroup): Buffer {
  */
 async function visitConsumerGroup(
   admin: Admin,
-  { groupId, members }: ConsumerGroup,
+  { groupId, members, kind }: ConsumerGroup,
   onJoined: () => void,
 ): Promise<string[]> {
   const topics = members.flatMap(({ subscribedTopicNames, assignment }) => [
@@ -207,6 +210,10 @@ async function visitConsumerGroup(
     ...assignment.topicPartitions.map(({ topicName }) => topicName),
   ]);
   const member = { groupId, memberId: randomUUID() };
+  // A share group's heartbeat has a part of the same fields.
+  const api = (
+    kind === "share" ? APIS.shareGroupHeartbeat : APIS.consumerGroupHeartbeat
+  ) as typeof APIS.consumerGroupHeartbeat;
   // A member that owns nothing may repeat its first heartbeat, so there is no epoch to track.
   const join = {
     memberEpoch: JOIN_EPOCH,
@@ -220,7 +227,7 @@ async function visitConsumerGroup(
     return await withGroup<string[]>(admin, groupId, async ({ send }, group) => {
       if (group.groupState === "Stable" && hasMember(group, member.memberId))
         return partitionsOf(group, member.memberId);
-      const response = await send(APIS.consumerGroupHeartbeat, 1, join);
+      const response = await send(api, 1, join);
       const failure = pendingIfFailed(response);
       if (failure === null) admin.onAccepted();
       onJoined();
@@ -229,9 +236,7 @@ async function visitConsumerGroup(
   } finally {
     // After a timeout too: the member's partitions would go unread until its session expired.
     await withGroup(admin, groupId, async ({ send }, group) =>
-      hasMember(group, member.memberId)
-        ? pendingIfFailed(await send(APIS.consumerGroupHeartbeat, 1, leave))
-        : null,
+      hasMember(group, member.memberId) ? pendingIfFailed(await send(api, 1, leave)) : null,
     );
   }
 }
@@ -274,7 +279,7 @@ function withGroup<T>(
   );
 }
 
-/** Each protocol has its own request, to which a group of the other protocol does not exist. */
+/** Each protocol has its own request, to which a group of another protocol does not exist. */
 async function describeGroup({ send }: Coordinator, groupId: string): Promise<Group | Pending> {
   const options = { includeAuthorizedOperations: false };
   const classic = await send(APIS.describeGroups, 5, { groups: [groupId], ...options });
@@ -282,14 +287,20 @@ async function describeGroup({ send }: Coordinator, groupId: string): Promise<Gr
   const [group] = classic.groups;
   if (group === undefined) return new Pending("The coordinator did not describe the group.");
   if (group.groupState !== "Dead") return { kind: "classic", ...group };
-  const consumer = await send(APIS.consumerGroupDescribe, 0, { groupIds: [groupId], ...options });
-  if (consumer instanceof Pending) return consumer;
-  // UNSUPPORTED_VERSION means that the cluster has the consumer protocol disabled.
-  const found = consumer.groups.find(
-    ({ errorCode }) =>
-      !["GROUP_ID_NOT_FOUND", "UNSUPPORTED_VERSION"].includes(errorName(errorCode)),
-  );
-  return found === undefined ? { kind: "classic", ...group } : { kind: "consumer", ...found };
+  const request = { groupIds: [groupId], ...options };
+  for (const kind of ["consumer", "share"] as const) {
+    const response = await (kind === "consumer"
+      ? send(APIS.consumerGroupDescribe, 0, request)
+      : send(APIS.shareGroupDescribe, 1, request));
+    if (response instanceof Pending) return response;
+    // UNSUPPORTED_VERSION means that the cluster has that protocol disabled.
+    const found = response.groups.find(
+      ({ errorCode }) =>
+        !["GROUP_ID_NOT_FOUND", "UNSUPPORTED_VERSION"].includes(errorName(errorCode)),
+    );
+    if (found !== undefined) return { kind, ...found };
+  }
+  return { kind: "classic", ...group };
 }
 
 function hasMember({ members }: Group, memberId: string): boolean {

@@ -1,5 +1,5 @@
 import { must } from "../../../../base/assert.ts";
-import type { RequestRule } from "../../../../intercept/faults/rules.ts";
+import { actsAs, type RequestRule } from "../../../../intercept/faults/rules.ts";
 import type { BrokerMessage } from "../../../../server/process/parent.ts";
 import {
   appendArrivals,
@@ -120,13 +120,13 @@ export class RequestInterception {
   }
 }
 
-function matches(filter: RequestFilter, request: Omit<LoggedRequest, "node">): boolean {
+function matches(filter: RequestFilter, request: RequestLogEntry): boolean {
   const { api, clientId, fault, topic, partition, group, transactionalId } = filter;
   const hasTopic = (each: LoggedRequest["topics"][number]): boolean =>
     (topic === undefined || topic === each.topic) &&
     (partition === undefined || each.partitions.includes(partition));
   return (
-    (api === undefined || api === request.api) &&
+    (api === undefined || actsAs(request, api)) &&
     (clientId === undefined || clientId === request.clientId) &&
     (fault === undefined || fault === request.fault?.id) &&
     isAmong(group, request.groups) &&

@@ -110,7 +110,7 @@ export class SessionRequests {
     const { gate, cluster } = this.#dependencies;
     const gated = this.get(request);
     const isRepeated = options.isRepeated === true;
-    const rule = { api: gated.api, ...targetOf(request, gated, options), ...action };
+    const rule = { api: request.api, ...targetOf(request, gated, options), ...action };
     const fault = isRepeated
       ? (this.#repeated ??= await this.#reserve(rule))
       : await this.#reserve({ ...rule, node: gated.node.id, times: 1 });
@@ -191,9 +191,10 @@ export class SessionRequests {
    * and that client moves on. A client that fetches there again stays: it has chosen the follower for its rack, or
    * it sends no epoch and so never learns that the leader has moved, as aiokafka and KafkaJS do.
    */
-  #isAtItsServer({ node, leader, clientPort, topic, partition }: Omit<HeldRequest, "id">): boolean {
+  #isAtItsServer(request: Omit<HeldRequest, "id">): boolean {
+    const { api, node, leader, clientPort, topic, partition } = request;
     const key = [node, clientPort, topic, partition, leader].join();
-    if (node === leader || this.#followerFetches.has(key)) return true;
+    if (api !== "Fetch" || node === leader || this.#followerFetches.has(key)) return true;
     this.#followerFetches.add(key);
     return false;
   }

@@ -2,6 +2,7 @@ import { ServedRequests } from "../../../../audit/checks/liveness/served-request
 import { SystemClock } from "../../../../base/clock.ts";
 import { Deadline, DEFAULT_TIMEOUT_MS, Pending, sleep } from "../../../../client/wait.ts";
 import type { RequestAction } from "../../../../intercept/faults/action-types.ts";
+import { actsAs } from "../../../../intercept/faults/rules.ts";
 import { isInternalTopic } from "../../../../protocol/topic-names.ts";
 import type {
   ApplicationFaultKind,
@@ -332,7 +333,7 @@ export class ClusterSession implements TargetSession {
 
   async absenceMs(apis: readonly TriggerApi[]): Promise<number> {
     const entries = await this.#dependencies.readRequestLog();
-    if (entries.some((entry) => apis.some((api) => api === entry.api))) return 0;
+    if (entries.some((entry) => apis.some((api) => actsAs(entry, api)))) return 0;
     const first = entries.find(({ api }) => api === "Produce");
     return first === undefined ? 0 : clock.wallMs() - first.timestampMs;
   }

@@ -8,6 +8,8 @@ import {
   TRIGGER_APIS,
   type TriggerApi,
 } from "../../../../faults/model/fault-target.ts";
+import { actsAs } from "../../../../intercept/faults/rules.ts";
+import type { PartitionView } from "../../../../server/process/parent.ts";
 import type { CoordinatorKey } from "../../../control/api/types.ts";
 import type { GatedRequest } from "../../../wire/request-gate.ts";
 import type { PartitionId, SupervisedNode } from "../../nodes/node.ts";
@@ -17,6 +19,8 @@ import type { Snapshot } from "./snapshot.ts";
 export type NodeRequest = GatedRequest<SupervisedNode>;
 
 type Server = (typeof TRIGGER_APIS)[TriggerApi];
+
+type Location = Pick<HeldRequest, "topic" | "partition" | "leader" | "replicas">;
 
 /** From this version of Fetch on, a follower serves consumers too (KIP-392). */
 const FIRST_FOLLOWER_FETCH_VERSION = 11;
@@ -32,7 +36,7 @@ export async function locate(
 ): Promise<Omit<HeldRequest, "id"> | null> {
   const { groups, transactionalIds, clientId, sender } = request;
   const api = must(
-    query.apis.find((each) => each === request.api),
+    query.apis.find((each) => actsAs(request, each)),
     "only the APIs of the query are held",
   );
   const server =
@@ -50,10 +54,14 @@ export async function locate(
     clientPort: sender.port,
     isAcksAll: sender.acks === -1,
     node,
+    ...(request.api === "ShareFetch" && { lockMs: sender.timeoutMs }),
   };
   if (server === "any") return { ...common, ...NO_PARTITION, leader: node, replicas: [node] };
   const snapshot = await takeView();
-  const location = locationOf({ ...request, topics }, server, query, snapshot);
+  const isAcknowledgement = api === "OffsetCommit" && request.api !== api;
+  const location = isAcknowledgement
+    ? shareStateOf(request, snapshot)
+    : locationOf({ ...request, topics }, server, query, snapshot);
   return location && { ...common, ...location };
 }
 
@@ -63,7 +71,7 @@ function locationOf(
   server: Server,
   query: RequestQuery,
   snapshot: Snapshot,
-): Pick<HeldRequest, "topic" | "partition" | "leader" | "replicas"> | null {
+): Location | null {
   const node = request.node.id;
   const key = coordinatorKeyOf(server, request);
   const named = server === "leader" ? request.topics : coordinatorTopicsOf(key, snapshot);
@@ -77,6 +85,20 @@ function locationOf(
     views.find(
       ({ leader, replicas }) => followerMayServe && leader !== null && replicas.includes(node),
     );
+  return withLeader(view);
+}
+
+/** Returns the partition of `__share_group_state` that is to store an acknowledgement, or null if its node is not the leader. */
+function shareStateOf(request: NodeRequest, snapshot: Snapshot): Location | null {
+  const viewOf = ({ topic, partition }: PartitionId) =>
+    snapshot.partitions.find((each) => each.topic === topic && each.partition === partition);
+  const led = partitionsIn(request).find((id) => viewOf(id)?.leader === request.node.id);
+  const [group = ""] = request.groups;
+  const id = led && snapshot.findCoordinatorPartition({ group, ...led });
+  return id === undefined || id instanceof Pending ? null : withLeader(viewOf(id));
+}
+
+function withLeader(view: PartitionView | undefined): Location | null {
   if (view === undefined || view.leader === null) return null;
   const { topic, partition, leader, replicas } = view;
   return { topic, partition, leader, replicas };
@@ -96,8 +118,8 @@ export function partitionsIn({ topics }: NodeRequest): PartitionId[] {
 function isExcluded(request: NodeRequest, server: Server, query: RequestQuery): boolean {
   if (request.clientId === query.exceptClientId) return true;
   if (query.hasSeveralPartitions === true && partitionsIn(request).length < 2) return true;
-  const isForCoordinator = server === "group" || server === "transaction";
-  return isForCoordinator && query.group !== undefined && !request.groups.includes(query.group);
+  const isForGroups = server === "group" || server === "transaction" || request.groups.length > 0;
+  return isForGroups && query.group !== undefined && !request.groups.includes(query.group);
 }
 
 function coordinatorKeyOf(server: Server, request: NodeRequest): CoordinatorKey {
