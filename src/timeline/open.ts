@@ -47,6 +47,7 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
     partitionStates: metadata.partitionStates.filter(({ topicId }) => topicsById.has(topicId)),
     offsetsTopic: metadata.offsetsTopic,
     finalLogs: logs.filter((log) => isProxied || topicsById.get(log.topicId)?.deletedMs === null),
+    hasOnlySomeTopics: isProxied,
     isCutShort: copies === null,
     hasMissingLogs: copies === null || problems.length > 0,
     get incomplete() {

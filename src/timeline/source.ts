@@ -54,6 +54,8 @@ export interface AuditSource {
   readonly finalLogs: readonly FinalLog[];
   /** Whether the timeline ends before its audit, as after a kill of the run. It then has no final logs. */
   readonly isCutShort?: boolean | undefined;
+  /** Whether `topics` has only those that clients have used, or that the audit is about. */
+  readonly hasOnlySomeTopics?: boolean | undefined;
   /** Whether `finalLogs` lacks a log that could not be read. */
   readonly hasMissingLogs?: boolean | undefined;
   /** Why events or logs are missing, as sentences for the user. Read it after a pass over `events`. */

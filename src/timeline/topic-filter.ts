@@ -18,6 +18,7 @@ export function filterTopics(
   return {
     ...source,
     topics,
+    hasOnlySomeTopics: true,
     partitionStates: source.partitionStates.filter(isNamed),
     finalLogs: source.finalLogs.filter(isNamed),
     traffics: source.traffics

@@ -24,9 +24,9 @@ export async function checkAcknowledgements(cluster: Cluster, library: Library):
   expect([...first.errors(), ...second.errors()]).toEqual([]);
 }
 
-/** Checks that an audit of the topic is inconclusive, and names the share group that reads it. */
+/** Checks that an audit of the topic has followed each record, and finds the one that was dropped at the limit. */
 export async function checkAudit(cluster: Cluster, group: string): Promise<void> {
   const { verdict, doubts } = await cluster.audit({ topics: [group] });
-  expect([verdict, doubts[0]?.code]).toEqual(["inconclusive", "share-consumer"]);
-  expect(doubts[0]?.reason).toContain(`"${group}"`);
+  expect([verdict, doubts.map(({ code }) => code)]).toEqual(["inconclusive", ["dropped-at-limit"]]);
+  expect(doubts[0]?.reason).toContain(`1 record of ${group} `);
 }

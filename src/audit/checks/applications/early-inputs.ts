@@ -1,6 +1,6 @@
 // Decides which inputs were committed before their output, and whether a kill has shown that the application stores them.
 import type { Attempt } from "../evidence/histories.ts";
-import { commitPast, type GroupProgress } from "../evidence/consumers.ts";
+import { passOf, type GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type IdSearch, idHistoriesOf } from "../evidence/id-histories.ts";
 import { searchFor } from "../evidence/traffic-ids.ts";
@@ -41,7 +41,7 @@ export function findEarlyInputs(
   const byInput = Map.groupBy(lacks, ({ input }) => input);
   const commitsPast = ({ send, index }: Attempt, timeMs: number) =>
     (progress.get(logs.of(send)) ?? [])
-      .flatMap((each) => commitPast(each, send.baseOffset + index) ?? [])
+      .flatMap((each) => passOf(each, send.baseOffset + index) ?? [])
       .filter((commit) => commit.timeMs <= timeMs);
   for (const [input, { attempts }] of idHistoriesOf(evidence, search, [...byInput.keys()])) {
     const [first, ...later] = attempts.filter(({ send }) => send.baseOffset >= 0);

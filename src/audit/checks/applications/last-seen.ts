@@ -18,6 +18,7 @@ import {
   lastEventOfCall,
   storingCallOf,
 } from "../findings/writes.ts";
+import { queueEndingOf, queueFactsOf } from "./queue-facts.ts";
 
 /** A non-delivery with the fault behind it, and the events that show it. */
 export interface ObservedNonDelivery extends Pick<LastEvent, "fault" | "clues"> {
@@ -43,15 +44,25 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
   const markedBy = mark && nameOf(mark);
   const clues = [...lastEvent.clues, ...(mark ? [{ call: mark }] : []), ...consumptionClues(hop)];
 
-  const exit = exitOf(hops, hop);
+  const queue = queueFactsOf(hops, hop.source);
+  const exit = queueEndingOf(hop.source) === undefined ? exitOf(hops, hop) : undefined;
   if (exit === undefined || !wasPendingAt(exit, hops, hop, lastEvent)) {
-    return { facts: { ...factsOfPassed(hop, lastEvent), markedBy }, fault: lastEvent.fault, clues };
+    const facts = { ...factsOfPassed(hop, lastEvent), markedBy, queue };
+    return { facts, fault: lastEvent.fault, clues };
   }
   const facts = own?.facts ?? { lastSeen: lastSeenOf(hop), event: "nothing" };
   const isJoin = isBetweenHalves(hop, exit.timeMs);
   const storedIn = outboxOf(evidence, hop);
   return {
-    facts: { ...facts, ending: "exited", releasedBy: releaseOf(hop), isJoin, markedBy, storedIn },
+    facts: {
+      ...facts,
+      ending: "exited",
+      releasedBy: releaseOf(hop),
+      isJoin,
+      markedBy,
+      storedIn,
+      queue,
+    },
     fault: faultBehindExit(evidence, exit),
     clues: [...clues.filter((clue) => !("exit" in clue)), { exit }],
   };
@@ -59,6 +70,8 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
 
 /** Returns the facts about a record that the application dropped while it kept running, rather than at an exit. */
 function factsOfPassed(hop: LastHop, { facts, timeMs }: LastEvent): NonDelivery {
+  const ending = queueEndingOf(hop.source);
+  if (ending !== undefined) return { ...facts, ending };
   const commitMs = hop.source?.commitMs;
   if (commitMs === undefined) return { ...facts, ending: "dropped", releasedBy: releaseOf(hop) };
   const isEarly = isFailure(facts) && commitMs < timeMs && !hasTimedOut(hop);
@@ -131,7 +144,10 @@ function rebalanceDuring(
   [fromMs, toMs]: InFlightPeriod,
   faults: readonly RecordedFault[],
 ): LastEvent | undefined {
-  const all = hop.source === undefined ? [] : owners.rebalancesMsOf(hop.source.log);
+  // A rebalance of a share group revokes no record.
+  const { source } = hop;
+  const all =
+    source === undefined || source.progress?.records ? [] : owners.rebalancesMsOf(source.log);
   const timeMs = all.find((each) => fromMs <= each && each <= toMs);
   if (timeMs === undefined) return undefined;
   return {

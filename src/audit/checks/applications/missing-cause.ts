@@ -10,6 +10,7 @@ import { clientFix, generalFix } from "../findings/fix.ts";
 import { fixOf } from "../findings/principles.ts";
 import { explainRepetition } from "../findings/repetition-cause.ts";
 import { explainFirstStart, explainResumption } from "../brokers/skipped.ts";
+import { queueEndingOf, spanAdderOf } from "./queue-facts.ts";
 
 /** An input that has not arrived. */
 export interface MissingInput extends ObservedNonDelivery {
@@ -32,7 +33,9 @@ export function explainerOf(
   const isDropping = all.some(
     ({ facts, hop, fault }) => isUneventful(facts) && (hop.next !== undefined || fault !== null),
   );
+  const withSpan = spanAdderOf(all);
   const refine = (missing: MissingInput): MissingInput => {
+    if (missing.facts.ending === "exhausted") return { ...missing, facts: withSpan(missing.facts) };
     if (isReplaced(missing)) return asReplaced(missing);
     if (isDropping || !isNewest(missing)) return missing;
     return { ...missing, facts: { ...missing.facts, isNewest: true } };
@@ -75,6 +78,7 @@ function replacementTestOf(hops: LastHops): (missing: MissingInput) => boolean {
   return ({ known, hop: { input, source, previous = input, next = input } }) =>
     known?.incident.kind !== "lost" &&
     source?.commitMs !== undefined &&
+    queueEndingOf(source) === undefined &&
     source.fetchesMs.length > 0 &&
     (commitsMs.has(source.commitMs) ||
       (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next);
@@ -139,7 +143,9 @@ function explainLateStart(
   { hop: { source, passedMs }, facts }: MissingInput,
 ): Explanation | undefined {
   if (source === undefined || facts.lastSeen === "stored") return undefined;
-  if (source.fetchesMs.length > 0) return explainResumption(evidence, source, passedMs);
+  // A partition of a share group has no owner that could resume past a delivered record.
+  if (source.fetchesMs.length > 0)
+    return source.outcome ? undefined : explainResumption(evidence, source, passedMs);
   const member = evidence.consumers.memberThatJumpedPast(source.log, source.offset);
   if (member === undefined) return undefined;
   const fix = clientFix(evidence, member.clientId, ["earliest"]);

@@ -1,3 +1,4 @@
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type MessageKind, messagesIn } from "../processes/messages.ts";
@@ -92,7 +93,8 @@ class Interruptions {
     }));
     member.pollIntervalMs = sender.pollIntervalMs ?? member.pollIntervalMs;
     if (endsMembership(request, member)) member.evictedMs ??= timestampMs;
-    if (errors?.length !== 0 || (api !== "SyncGroup" && api !== "ConsumerGroupHeartbeat")) return;
+    const isOfMember = api === "SyncGroup" || actsAs(request, "ConsumerGroupHeartbeat");
+    if (errors?.length !== 0 || !isOfMember) return;
     if (member.evictedMs !== null) this.#add("eviction-under-backlog", process, member.evictedMs);
     member.joinedMs = timestampMs;
     member.evictedMs = null;

@@ -30,7 +30,10 @@ export function queueFactsOf(
 
 /** Returns a function that adds `spanMs`. It is the same for all records with equal facts, so that they share a finding. */
 export function spanAdderOf(
-  all: readonly { readonly facts: NonDelivery; readonly hop: { source: Consumption | undefined } }[],
+  all: readonly {
+    readonly facts: NonDelivery;
+    readonly hop: { source: Consumption | undefined };
+  }[],
 ): (facts: NonDelivery) => NonDelivery {
   const spansMs = new Map<string, number>();
   const keyOf = ({ event, queue }: NonDelivery): string => JSON.stringify([event, queue]);

@@ -1,7 +1,7 @@
 import type { FaultKind } from "../../../faults/model/faults.ts";
 import {
-  type Commit,
-  commitPast,
+  type Pass,
+  passOf,
   firstPositionOf,
   type GroupProgress,
   vanishedWithin,
@@ -52,7 +52,7 @@ export function findSkipped(
       const skipped = log.readableAborts
         .missingFrom(gap)
         .flatMap((range) => log.select("committed", range));
-      const commit = skipped[0] === undefined ? undefined : commitPast(progress, skipped[0].first);
+      const commit = skipped[0] === undefined ? undefined : passOf(progress, skipped[0].first);
       if (commit === undefined) continue;
       const tally = findings.tally({
         kind: "skipped",
@@ -109,7 +109,7 @@ export function explainResumption(
   passedMs: number,
 ): Explanation | undefined {
   const fetchedMs = fetchesMs.at(-1);
-  const commit = progress && commitPast(progress, offset);
+  const commit = progress && passOf(progress, offset);
   if (progress === undefined || commit === undefined || fetchedMs === undefined) return undefined;
   const { timeMs: commitMs, memberId } = commit;
   const [earlier, owner] = [fetchedMs, commitMs].map((timeMs) =>
@@ -152,7 +152,7 @@ function explain(
   progress: GroupProgress,
   gap: OffsetRange,
   skipped: readonly OffsetRange[],
-  commit: Commit,
+  commit: Pass,
 ): Explanation {
   const { log, readers } = progress;
   const replaced = vanishedWithin(readers, skipped);

@@ -1,3 +1,4 @@
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type { RunEvent } from "../../../timeline/run-events.ts";
 
 /**
@@ -31,7 +32,7 @@ export class WorkClock {
   read(event: RunEvent): void {
     const { timeMs } = event;
     if (event.kind === "sink-read" && event.arrived.length > 0) this.#readOutput(timeMs);
-    else if (event.kind === "request") this.#readRequest(event.request.api, timeMs);
+    else if (event.kind === "request") this.#readRequest(actsAs(event.request, "Fetch"), timeMs);
     else this.#readRun(event);
   }
 
@@ -50,8 +51,8 @@ export class WorkClock {
   }
 
   /** Starts the first gap at the first Fetch (or else the first request), so that startup time does not count as a normal gap. */
-  #readRequest(api: string, timeMs: number): void {
-    const isFirstFetch = api === "Fetch" && !this.#hasFetched;
+  #readRequest(isFetch: boolean, timeMs: number): void {
+    const isFirstFetch = isFetch && !this.#hasFetched;
     if (this.#silentSinceMs === null || (isFirstFetch && !this.#hasOutput))
       this.#silentSinceMs = timeMs;
     this.#hasFetched ||= isFirstFetch;

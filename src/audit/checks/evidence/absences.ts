@@ -4,7 +4,7 @@ import type { Deliveries } from "../inputs/deliveries.ts";
 import type { SinkOutputs } from "../inputs/outputs.ts";
 import type { InputStatus } from "../inputs/status.ts";
 import type { OffsetRange } from "../results/types.ts";
-import { commitPast, firstPositionOf, type GroupProgress } from "./consumers.ts";
+import { passOf, firstPositionOf, type GroupProgress } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Copy } from "./histories.ts";
 import { type IdSearch, idHistoriesOf } from "./id-histories.ts";
@@ -140,13 +140,13 @@ class Positions {
    * past the record. A consumer that never commits does not count, because it may have saved a later position elsewhere.
    */
   isPending({ log, offset }: Copy): boolean {
-    const passed = this.#progressOn(log).filter((each) => commitPast(each, offset) !== undefined);
+    const passed = this.#progressOn(log).filter((each) => passOf(each, offset) !== undefined);
     return log.slotAt(offset) === "committed" && passed.length < this.#groupsOf(log).size;
   }
 
   /** Whether any group has committed past the record. */
   isPassed({ log, offset }: Copy): boolean {
-    return this.#progressOn(log).some((each) => commitPast(each, offset) !== undefined);
+    return this.#progressOn(log).some((each) => passOf(each, offset) !== undefined);
   }
 
   /** Returns the offsets at which the consumers of a partition may have started to read. */

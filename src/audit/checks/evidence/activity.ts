@@ -1,5 +1,6 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
 import { COMBINATIONS, partsOf } from "../../../faults/combinations/table.ts";
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import { type Call, endOf, hasFailed } from "../processes/calls.ts";
 import { UNKNOWN_PROCESS } from "../processes/process-traffic.ts";
@@ -111,11 +112,10 @@ export class Activity {
     this.#stepBeginMs = undefined;
   }
 
-  #readRequest({
-    process,
-    request: { api, clientId, topics, timestampMs, errors },
-  }: RequestEvent): void {
+  #readRequest({ process, request }: RequestEvent): void {
+    const { clientId, topics, timestampMs, errors } = request;
     if (errors !== null) return;
+    const api = actsAs(request, "Fetch") ? "Fetch" : request.api;
     for (const { topic, partitions } of topics) {
       for (const partition of partitions) {
         const users = this.#users.getOrInsertComputed(

@@ -1,5 +1,7 @@
 import { partitionPoint } from "../../../base/binary-search.ts";
+import type { ShareRules } from "../../../intercept/call.ts";
 import type {
+  AcknowledgeEvent,
   AssignmentEvent,
   DeliveredBatch,
   FetchedPartition,
@@ -13,6 +15,7 @@ import type { OffsetRange } from "../results/types.ts";
 import type { Clients } from "./clients.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
+import { type Delivery, type SharePass, ShareRecords } from "./share-records.ts";
 import type { Transactions } from "./transactions.ts";
 
 /** Offsets that were delivered between two times. */
@@ -49,7 +52,7 @@ export interface Reader {
   readonly latestLookups: Map<number, number>;
 }
 
-/** An offset commit for one partition that the coordinator has accepted. */
+/** An offset commit for one partition that the coordinator has accepted, or a share group's accept or reject up to an offset. */
 export interface Commit {
   readonly timeMs: number;
   /** When the group last committed the same offset again, as auto-commit does on an idle partition, or else `timeMs`. */
@@ -63,12 +66,17 @@ export interface Commit {
   readonly transaction: TransactionalProducer | null;
 }
 
-/** The progress of one consumer group on one partition. */
+/** The request with which a group has moved past a record for good. Only a share group's has an `outcome`. */
+export type Pass = Pick<Commit, "timeMs" | "clientId" | "memberId"> & Partial<SharePass>;
+
+/** The progress of one consumer group or share group on one partition. `passOf` tells what has become of a record. */
 export interface GroupProgress {
   readonly group: string;
   readonly log: LogIndex;
-  /** The commits that took effect, oldest first. There is at least one. A fault may have undone them. */
+  /** The commits that took effect, oldest first. A consumer group has at least one. A fault may have undone them. */
   readonly commits: readonly Commit[];
+  /** Set for a share group, which finishes records in any order. */
+  readonly records: ShareRecords | undefined;
   /** Whether the partition has been assigned to a member of the group. */
   readonly isMembershipKnown: boolean;
   /** When a member of the group was first assigned a partition of the topic, or Infinity. */
@@ -93,6 +101,7 @@ interface GroupPartition {
   readonly unconfirmed: Map<number, Commit>;
   /** The highest offset that has been delivered to a member, or -1. It ignores client ids that another group uses too. */
   lastDeliveredOffset: number;
+  records?: ShareRecords;
 }
 
 /** The consumers' fetches and offset commits, for the partitions that have a final log. */
@@ -100,6 +109,8 @@ export class Consumers {
   deliveredCount = 0;
   /** The client ids of the members of all groups. */
   readonly memberClientIds = new Set<string>();
+  /** The client ids of the members of share groups. */
+  readonly shareClientIds = new Set<string>();
   readonly #logs: LogIndexes;
   readonly #clients: Clients;
   readonly #readers = new Map<LogIndex, Map<string, Reader>>();
@@ -123,6 +134,7 @@ export class Consumers {
         else this.#readBatch(event, resumed, batch);
       }
       this.#noteDelivery(event, fetched);
+      this.#readAcquisition(event, fetched);
     }
   }
 
@@ -135,13 +147,30 @@ export class Consumers {
     }
   }
 
-  readAssignment({ partitions, group, clientId, timeMs }: AssignmentEvent): void {
+  readAssignment({ partitions, group, clientId, timeMs, share }: AssignmentEvent): void {
+    if (share !== undefined) this.shareClientIds.add(clientId);
     this.memberClientIds.add(clientId);
     for (const partition of partitions) {
       const log = this.#logs.of(partition);
       if (log === undefined) continue;
       this.#group(log, group).assignees.add(clientId);
       this.#joinsMs.getOrInsert(`${log.topicId}/${group}`, timeMs);
+      // Unless a delivery shows another start, the group has started after all records.
+      if (share && startsAtEnd(share) && this.#group(log, group).records === undefined)
+        this.#reader(log, clientId).latestLookups.getOrInsert(Infinity, timeMs);
+    }
+  }
+
+  readAcknowledgement(event: AcknowledgeEvent): void {
+    const { timeMs, clientId, memberId } = event;
+    for (const run of event.partitions) {
+      const log = this.#logs.of(run);
+      const group = log && this.#group(log, event.group);
+      if (group?.records === undefined) continue;
+      group.records.readAcknowledgement(event, run);
+      if (run.type === "release" || run.type === "renew") continue;
+      const offset = Math.min(run.last + 1, group.records.endOffset);
+      group.commits.push({ ...positionAt(offset, timeMs), clientId, memberId, transaction: null });
     }
   }
 
@@ -256,16 +285,21 @@ export class Consumers {
     return (firsts.length > 0 ? firsts : lookups).sort((a, b) => a - b)[0] ?? 0;
   }
 
-  /** Whether a group's last commit before `timeMs` was past a record. */
+  /** Returns a share group's deliveries of a record, oldest first. A consumer group has none. */
+  deliveriesOf(group: string, log: LogIndex, offset: number): Delivery[] {
+    return this.#group(log, group).records?.deliveriesOf(offset) ?? [];
+  }
+
+  /** Whether a group's last commit before `timeMs` was past a record. A share group delivers no record that it has passed. */
   hadCommitted(
     group: string,
     { log, offset }: { readonly log: LogIndex; readonly offset: number },
     timeMs: number,
     transactions: Transactions,
   ): boolean {
-    const { commits } = this.#group(log, group);
+    const { commits, records } = this.#group(log, group);
     const last = commits[partitionPoint(commits, (each) => each.timeMs < timeMs) - 1];
-    if (last === undefined || last.offset <= offset) return false;
+    if (last === undefined || last.offset <= offset || records !== undefined) return false;
     return last.transaction === null || transactions.isCommitted(last.transaction, last.timeMs);
   }
 
@@ -278,14 +312,15 @@ export class Consumers {
       .map(([group]) => group);
   }
 
-  /** Returns the progress of each group that has committed an offset for a partition. */
+  /** Returns the progress of each group that has committed an offset for a partition, or has acquired records of it. */
   progressOn(log: LogIndex, transactions: Transactions): GroupProgress[] {
-    return [...(this.#groups.get(log) ?? [])].flatMap(([group, { assignees, commits: all }]) => {
+    return [...(this.#groups.get(log) ?? [])].flatMap(([group, partition]) => {
+      const { assignees, commits: all, records } = partition;
       const commits = all.filter(
         ({ transaction, timeMs }) =>
           transaction === null || transactions.isCommitted(transaction, timeMs),
       );
-      if (commits.length === 0) return [];
+      if (commits.length === 0 && records === undefined) return [];
       noteRewinds(commits);
       const committers = commits.filter((each) => each.transaction === null);
       const clientIds = new Set([...assignees, ...committers.map(({ clientId }) => clientId)]);
@@ -307,6 +342,7 @@ export class Consumers {
           group,
           log,
           commits,
+          records,
           isMembershipKnown,
           joinedMs,
           readers,
@@ -347,6 +383,22 @@ export class Consumers {
       this.#redeliveriesMs.getOrInsertComputed(log.topic, () => []).push(timeMs);
     const lastOffset = fetched.batches.at(-1)?.lastOffset ?? -1;
     group.lastDeliveredOffset = Math.max(group.lastDeliveredOffset, lastOffset);
+  }
+
+  /** A share group that jumps ahead under `latest` has done what a consumer's lookup of the end does. */
+  #readAcquisition(event: FetchEvent, fetched: FetchedPartition): void {
+    const { share, clientId, timeMs } = event;
+    const log = this.#logs.of(fetched);
+    if (share === undefined || log === undefined) return;
+    const group = this.#group(log, share.group);
+    const records = (group.records ??= new ShareRecords());
+    const { fetchOffset: first, deliveryCount: count = 1, batches } = fetched;
+    this.shareClientIds.add(clientId);
+    group.assignees.add(clientId);
+    for (const each of group.assignees) this.#reader(log, each).latestLookups.delete(Infinity);
+    if (first > records.endOffset && startsAtEnd(share))
+      this.#reader(log, clientId).latestLookups.getOrInsert(first, timeMs);
+    records.readDelivery(event, share, { first, last: batches.at(-1)?.lastOffset ?? -1, count });
   }
 
   #readMarker(event: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
@@ -416,15 +468,16 @@ export function hasFetched({ firstOffset, vanished, vanishedMarkers }: Reader): 
   return firstOffset < Infinity || vanished.size > 0 || vanishedMarkers.size > 0;
 }
 
-/** Returns the commit with which a group moved past `offset`. */
-export function commitPast({ commits }: GroupProgress, offset: number): Commit | undefined {
+/** Returns how a group has moved past a record, or undefined if it will still receive it. Every check asks here. */
+export function passOf({ commits, records }: GroupProgress, offset: number): Pass | undefined {
+  if (records !== undefined) return records.passOf(offset);
   return commits[partitionPoint(commits, ({ lowestOffsetSince }) => lowestOffsetSince <= offset)];
 }
 
 /** Returns the offset at which a group started to read a partition. */
 export function firstPositionOf(progress: GroupProgress): number {
   const { commits, readers, joinedMs, hasSharedReaders } = progress;
-  const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
+  const lowestCommit = commits[0]?.lowestOffsetSince ?? Infinity;
   // With a shared client id, the fetches and lookups may be another group's, so only the commits are reliable.
   if (hasSharedReaders) return lowestCommit;
   return readers
@@ -452,6 +505,10 @@ export function usualCommitGapMsOf({ commits }: GroupProgress): number {
     .map(({ timeMs }, index) => timeMs - (commits[index - 1]?.repeatedMs ?? -Infinity))
     .sort((a, b) => a - b);
   return gapsMs[gapsMs.length >> 1] ?? 0;
+}
+
+function startsAtEnd({ autoOffsetReset }: ShareRules): boolean {
+  return autoOffsetReset === "latest";
 }
 
 function positionAt(offset: number, timeMs: number) {

@@ -1,7 +1,9 @@
-import { iterateBatchRecords } from "../../../protocol/records/record.ts";
+import { decompressSync } from "../../../protocol/records/compression.ts";
+import { batchBody, iterateBatchRecords } from "../../../protocol/records/record.ts";
 import type { AuditSource } from "../../../timeline/source.ts";
 import type { QueueFacts } from "../results/non-delivery.ts";
-import type { Copy } from "./log-index.ts";
+import type { Copy } from "./histories.ts";
+import { MAX_DECOMPRESSED_BYTES } from "./identity.ts";
 
 type State = NonNullable<QueueFacts["deadLetter"]>["state"];
 
@@ -32,7 +34,9 @@ export class DeadLetters {
     const states = new Map<string, State>();
     for (const log of this.#source.finalLogs.filter((each) => each.topic === topic)) {
       for (const { batch } of log.batches()) {
-        for (const { key, value, headers } of iterateBatchRecords(batch, 0)) {
+        const { type, body } = batchBody(batch, 0);
+        const records = decompressSync(type, body, MAX_DECOMPRESSED_BYTES);
+        for (const { key, value, headers } of iterateBatchRecords(batch, 0, records)) {
           const names = HEADERS.map((name) => headers.find((each) => each.key === name)?.value);
           states.set(names.join(), (key ?? value) === null ? "headers-only" : "copied");
         }

@@ -48,8 +48,8 @@ export class Evidence {
   readonly lostAborts: readonly LostAbort[];
   /** The topics that a client has made unsafe. What the user has chosen in the console, or a feed has copied, is not among them. */
   readonly unsafeTopics: (UnsafeTopic & { readonly timeMs: number })[] = [];
-  /** The share groups that have a consumer. No check knows what they received or acknowledged. */
-  readonly shareGroups = new Set<string>();
+  /** The share groups whose deliveries the ledger lacks. */
+  readonly unrecordedGroups = new Set<string>();
   /** The client ids that produced, fetched or committed. */
   readonly clientIds = new Set<string>();
   /**
@@ -168,8 +168,9 @@ export class Evidence {
         this.#noteActivity(event.clientId, event.timeMs);
         this.consumers.readCommit(event);
         break;
-      case "offset-fetch":
-        this.#readOffsetFetch(event);
+      case "acknowledge":
+        this.#noteActivity(event.clientId, event.timeMs);
+        this.consumers.readAcknowledgement(event);
         break;
       case "list-offsets":
         this.consumers.readListOffsets(event);
@@ -190,13 +191,13 @@ export class Evidence {
     }
   }
 
-  /** Uses OffsetFetch to confirm commits, but only behind a proxy. Holdfast's own ledger has the result of every commit. */
-  #readOffsetFetch(event: OffsetFetchEvent): void {
-    if (this.cluster.isSampled) this.consumers.readOffsetFetch(event);
-  }
-
-  #readOther(event: ShareConsumerEvent | DeleteRecordsEvent | UnsafeTopicsEvent): void {
-    if (event.kind === "share-consumer") this.shareGroups.add(event.group);
+  #readOther(
+    event: OffsetFetchEvent | ShareConsumerEvent | DeleteRecordsEvent | UnsafeTopicsEvent,
+  ): void {
+    if (event.kind === "offset-fetch") {
+      // It confirms commits only behind a proxy. Holdfast's own ledger has the result of every commit.
+      if (this.cluster.isSampled) this.consumers.readOffsetFetch(event);
+    } else if (event.kind === "share-consumer") this.unrecordedGroups.add(event.group);
     else if (event.kind === "delete-records")
       for (const each of event.partitions) this.logs.of(each)?.noteDeletion(each.offset);
     else if (![CONSOLE_CLIENT_ID, FEED_CLIENT_ID].includes(event.clientId))

@@ -1,7 +1,7 @@
 // Finds the inputs whose processing a fault may have harmed. Only their outputs are doubted, and only the others show what is normal.
 import { hasFailed } from "../processes/calls.ts";
 import type { JudgedIds } from "../results/types.ts";
-import { commitPast } from "./consumers.ts";
+import { passOf } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdHistory } from "./id-histories.ts";
 
@@ -55,7 +55,7 @@ function pathsOf(
     const calls = activity.callsOf(input);
     const stored = attempts.filter(({ send }) => send.outcome === "acknowledged");
     const commitsMs = copies.flatMap(({ log, offset }) =>
-      (progress.get(log) ?? []).flatMap((each) => commitPast(each, offset)?.timeMs ?? []),
+      (progress.get(log) ?? []).flatMap((each) => passOf(each, offset)?.timeMs ?? []),
     );
     const startMs = acceptedMs[input] ?? attempts[0]?.send.arrivalMs ?? 0;
     const committedMs = commitsMs.length === 0 ? Infinity : Math.max(...commitsMs);

@@ -22,7 +22,7 @@ export interface IdentifiedBatch {
   fieldsAt(index: number): (Buffer | null)[];
 }
 
-const MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
+export const MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
 const MAX_KEY_BYTES = 120;
 
 const NO_RECORDS: IdentifiedBatch = {

@@ -2,7 +2,8 @@ import { partitionPoint } from "../../../base/binary-search.ts";
 import { programOf } from "../../../timeline/run-events.ts";
 import type { Call } from "../processes/calls.ts";
 import type { Arrivals } from "./arrivals.ts";
-import { commitPast, type GroupProgress, usualCommitGapMsOf } from "./consumers.ts";
+import { type GroupProgress, type Pass, passOf, usualCommitGapMsOf } from "./consumers.ts";
+import { DeadLetters } from "./dead-letters.ts";
 import type { Evidence } from "./evidence.ts";
 import { attemptBehind, type Copy } from "./histories.ts";
 import { type IdentifiedAttempt, isReadable, type IdHistory } from "./id-histories.ts";
@@ -14,8 +15,10 @@ export interface Consumption extends Copy {
   readonly progress: GroupProgress | undefined;
   /** The times at which the record was fetched, up to `commitMs`. */
   readonly fetchesMs: readonly number[];
-  /** When the group committed past it, even without a fetch. */
+  /** When the group moved past it, even without a fetch. */
   readonly commitMs: number | undefined;
+  /** How a share group did that. */
+  readonly outcome: Pass["outcome"];
   readonly usualCommitGapMs: number | undefined;
   readonly process: string | undefined;
 }
@@ -48,6 +51,7 @@ export interface LastHop {
 export class LastHops {
   readonly evidence: Evidence;
   readonly arrivals: Arrivals;
+  readonly deadLetters: DeadLetters;
   readonly #progress = new Map<LogIndex, GroupProgress[]>();
   readonly #commitGapsMs = new Map<GroupProgress, number>();
   /** The inputs that have arrived, by partition. */
@@ -57,6 +61,7 @@ export class LastHops {
   constructor(evidence: Evidence, arrivals: Arrivals) {
     this.evidence = evidence;
     this.arrivals = arrivals;
+    this.deadLetters = new DeadLetters(evidence.source);
     const { deliveries } = arrivals;
     this.#arrived = Map.groupBy(
       [...deliveries.ids.keys()].filter((input) =>
@@ -166,8 +171,8 @@ export class LastHops {
     const groups = this.#progress.getOrInsertComputed(log, () =>
       consumers.progressOn(log, transactions),
     );
-    const progress = groups.find((each) => commitPast(each, offset) !== undefined) ?? groups[0];
-    const commitMs = progress && commitPast(progress, offset)?.timeMs;
+    const progress = groups.find((each) => passOf(each, offset) !== undefined) ?? groups[0];
+    const { timeMs: commitMs, outcome } = (progress && passOf(progress, offset)) ?? {};
     const own = fetches.of(log, offset).filter(({ timeMs }) => timeMs <= (commitMs ?? Infinity));
     const last = own.at(-1);
     return {
@@ -175,6 +180,7 @@ export class LastHops {
       offset,
       progress,
       commitMs,
+      outcome,
       usualCommitGapMs:
         progress &&
         this.#commitGapsMs.getOrInsertComputed(progress, () => usualCommitGapMsOf(progress)),

@@ -3,6 +3,7 @@ import type { ShareRules } from "../../../intercept/call.ts";
 import type { AcknowledgeEvent, FetchEvent } from "../../../intercept/ledger/events.ts";
 import type { DeliveryEnd } from "../results/non-delivery.ts";
 import type { OffsetRange } from "../results/types.ts";
+import { OffsetSet } from "./offset-set.ts";
 import { RangeIndex } from "./range-index.ts";
 
 /** A member's request, and its time. */
@@ -41,6 +42,8 @@ export class ShareRecords {
   readonly #entries = new RangeIndex<Entry>();
   /** The deliveries that have gone beyond all earlier ones. */
   readonly #furthest: (Request & OffsetRange)[] = [];
+  /** The offsets that have had their last delivery. */
+  readonly #atLimit = new OffsetSet();
 
   /** The offset after the highest that was delivered. */
   get endOffset(): number {
@@ -55,6 +58,7 @@ export class ShareRecords {
     const request = { timeMs, clientId, memberId: rules.memberId };
     const lockEndMs = rules.arrivalMs + rules.lockDurationMs;
     this.#entries.add({ ...range, delivery: { ...request, nodeId, count, rules, lockEndMs } });
+    if (count >= rules.deliveryCountLimit) this.#atLimit.add(range.first, range.last);
     if (range.last >= this.endOffset) this.#furthest.push({ ...request, ...range });
   }
 
@@ -81,6 +85,13 @@ export class ShareRecords {
       else own.acknowledgement = { ...entry, type: entry.type === "gap" ? "accept" : entry.type };
     }
     return deliveries;
+  }
+
+  /** Yields the offsets that the group has given up at the limit of deliveries. */
+  *exhausted(): Generator<number> {
+    for (const { first, last } of this.#atLimit.ranges())
+      for (let offset = first; offset <= last; offset += 1)
+        if (this.passOf(offset)?.outcome === "exhausted") yield offset;
   }
 
   /** Returns how the group has passed a record, or undefined if it will deliver it (again). */

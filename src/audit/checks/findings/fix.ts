@@ -1,4 +1,4 @@
-import type { ClientChange, Fix, GeneralChange, Library } from "../results/cause.ts";
+import type { ClientChange, Fix, GeneralChange, Library, ShareChange } from "../results/cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 
@@ -25,6 +25,17 @@ const FRAMEWORK_CHANGES: ReadonlySet<ClientChange> = new Set([
   "transactions",
 ] as const);
 
+/** The changes that replace those of a consumer for a share consumer, which has no offsets, and must not stop at an error. */
+const SHARE_CHANGES: Partial<Record<ClientChange, ShareChange>> = {
+  earliest: "group-earliest",
+  "read-committed": "group-read-committed",
+  "commit-after-processing": "accept-after-output",
+  "no-auto-commit": "accept-after-output",
+  "retry-or-stop": "retry-in-place",
+  "retry-schema-lookup": "retry-in-place",
+  "set-aside-invalid": "reject-invalid",
+};
+
 /** Caches `commitsOnTimer`, which would otherwise be computed for each missing record. */
 const timers = new WeakMap<GroupProgress, boolean>();
 
@@ -40,6 +51,12 @@ export function clientFix(
   changes: readonly ClientChange[],
   ...general: GeneralChange[]
 ): Fix {
+  const isShare = evidence.consumers.shareClientIds.has(clientId ?? "");
+  const replacements = isShare ? changes.flatMap((change) => SHARE_CHANGES[change] ?? []) : [];
+  if (replacements.length > 0) {
+    const others = changes.filter((change) => !(change in SHARE_CHANGES));
+    return clientFix(evidence, clientId, others, ...replacements, ...general);
+  }
   const library = libraryOf(evidence, clientId);
   const needsAcks = changes.includes("idempotence") && library !== "kafka-go";
   const open = [...new Set<ClientChange>(needsAcks ? [...changes, "acks-all"] : changes)].filter(

@@ -35,6 +35,11 @@ const RETRY_LIMITS: Partial<Record<NonNullable<NonDelivery["retries"]>, ClientCh
 const DATA_ERROR = /^2[23]...$/;
 
 export function fixOf(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients = {}): Fix {
+  const isGivenUp = facts.ending === "rejected" || facts.ending === "exhausted";
+  return isGivenUp ? fixOfQueue(facts) : fixOfOther(evidence, facts, clients);
+}
+
+function fixOfOther(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients): Fix {
   if (facts.isJoin === true) return generalFix("durable-state");
   if (facts.markedBy !== undefined) return generalFix("keep-stored");
   if (facts.ending === "exited") return fixOfExit(evidence, facts, clients);
@@ -46,6 +51,15 @@ export function fixOf(evidence: Evidence, facts: NonDelivery, clients: InvolvedC
   return isFailure(facts)
     ? fixOfFailure(evidence, facts, clients)
     : fixOfDrop(evidence, facts, clients);
+}
+
+/** A dead-letter topic keeps what a share group gives up, but only a change to the worker gets the record processed. */
+function fixOfQueue(facts: NonDelivery): Fix {
+  const { limit, deadLetter } = facts.queue ?? {};
+  const isCrash = limit?.endedBy === "disconnect" && facts.event === "irregular-input";
+  const isSlow = limit?.endedBy === "lock-expiry";
+  const change = isCrash ? "reject-invalid" : isSlow ? "finish-within-lock" : "retry-in-place";
+  return deadLetter?.state === "copied" ? generalFix(change) : generalFix(change, "dead-letters");
 }
 
 function fixOfExit(

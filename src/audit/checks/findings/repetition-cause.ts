@@ -1,5 +1,6 @@
 // Explains a duplicate by the events between its two writes, such as an error, a process exit or a rebalance.
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
+import { endOf } from "../evidence/share-records.ts";
 import { type Call, hasFailed, isDelayed, nameOf } from "../processes/calls.ts";
 import type { Fix } from "../results/cause.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -8,6 +9,7 @@ import { isReadable, type IdHistory } from "../evidence/id-histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { LastHop } from "../evidence/last-hops.ts";
+import type { DeliveryEnd } from "../results/non-delivery.ts";
 import { causeOfRepetition, type Repetition } from "../results/repetition.ts";
 import { TIMES } from "../common/times.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
@@ -36,6 +38,8 @@ interface Redelivery extends Pick<Pair, "fromMs" | "toMs">, Pick<Repetition, "is
   readonly log?: LogIndex;
   readonly process?: string | undefined;
   readonly clientId?: string;
+  /** Set for a share group: why it has delivered the record again. */
+  readonly endedBy?: DeliveryEnd | undefined;
 }
 
 /** An explanation, and the client id of the consumer that has fetched the input again, if one has. */
@@ -92,11 +96,12 @@ export function readBetween(evidence: Evidence, pair: Pair, redelivery: Redelive
   if (redelivery === undefined)
     return reading(pair.facts.event === "nothing" ? "nothing" : "retry", pair.fault);
 
-  const { log, fromMs, toMs } = redelivery;
+  const { log, fromMs, toMs, endedBy } = redelivery;
   const faultsSince = (timeMs: number) => faultsTouching(evidence, log, timeMs, toMs);
   // A member goes on working until it learns of a rebalance, so that may have begun before the first output.
   const interruption = faultsSince(pair.fromMs - TIMES.faultReachMs).findLast(isInterruption);
   const fault = pair.fault ?? interruption ?? faultsSince(fromMs)[0] ?? null;
+  if (endedBy !== undefined) return reading(endedBy, fault);
   const rebalanceMs =
     log && evidence.owners.rebalancesMsOf(log).find((each) => fromMs <= each && each <= toMs);
   return rebalanceMs === undefined
@@ -120,7 +125,9 @@ export function fixOfRepetition(
   redelivery: Redelivery | undefined,
 ): Fix {
   if (between === "nothing" || (api === "EndTxn" && between !== "exit")) return generalFix();
-  if (send === undefined) return generalFix("idempotent-sink");
+  if (between === "lock-expiry") return generalFix("idempotent-sink", "finish-within-lock");
+  // No transaction can include the acknowledgement of a share consumer.
+  if (send === undefined || redelivery?.endedBy !== undefined) return generalFix("idempotent-sink");
   if (redelivery === undefined || isCommitted === true) return generalFix();
   return send.transactionalId === null
     ? clientFix(evidence, send.clientId, ["transactions"])
@@ -222,6 +229,9 @@ export function redeliveriesOf(
         clientId,
         fromMs: first.timeMs,
         toMs: timeMs,
+        endedBy: groups
+          .flatMap((group) => successive(consumers.deliveriesOf(group, log, offset), () => ""))
+          .flatMap(([earlier, next]) => (next.timeMs === timeMs ? endOf(earlier, next) : []))[0],
         process: activity.processOf(
           "Fetch",
           { ...first, topic: log.topic, partition: log.partition },

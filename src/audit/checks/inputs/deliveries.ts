@@ -1,3 +1,4 @@
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type {
   DescriptionEvent,
   InputEvent,
@@ -387,8 +388,9 @@ export class Deliveries implements InputFacts {
     const probes = this.#probes;
     const inputTopic = this.source?.topic;
     if (fault !== null) probes?.trustPositions();
-    if (inputTopic === null && ["Produce", "Fetch"].includes(api)) probes?.onPosition(0);
-    if (api === "Fetch") this.#readFetch(request);
+    const isFetch = actsAs(request, "Fetch");
+    if (inputTopic === null && (isFetch || api === "Produce")) probes?.onPosition(0);
+    if (isFetch) this.#readFetch(request);
   }
 
   #readFetch(request: RequestEvent["request"]): void {

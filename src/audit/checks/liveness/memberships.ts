@@ -1,4 +1,5 @@
 import { must } from "../../../base/assert.ts";
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import { TIMES } from "../common/times.ts";
 import { losesAssignment, MEMBER_APIS } from "../processes/process-traffic.ts";
@@ -149,7 +150,7 @@ export class Memberships {
  */
 export function endsMembership(request: RequestEvent["request"]): boolean {
   const { api, sender } = request;
-  if (api !== "ConsumerGroupHeartbeat") return api === "LeaveGroup";
+  if (!actsAs(request, "ConsumerGroupHeartbeat")) return api === "LeaveGroup";
   return sender.isLeaving === true || losesAssignment(request);
 }
 

@@ -11,7 +11,10 @@ interface Attempt {
   hasFetched: boolean;
 }
 
-/** Recognizes a consumer that starts, fetches and exits again and again, although it gets no fault. */
+/**
+ * Recognizes a consumer that starts, fetches and exits again and again, although it gets no fault. A share consumer does not
+ * count, because its group gives a record up at the limit of deliveries.
+ */
 export class RestartLoop {
   #attempts: Attempt[] = [];
 

@@ -27,6 +27,11 @@ export class ServedRequests {
   readonly #lastMs = new Map<string, number>();
 
   add(request: RequestLogEntry): void {
+    for (const api of [request.api, ...(request.sender.roles ?? [])])
+      this.#add({ ...request, api });
+  }
+
+  #add(request: RequestLogEntry): void {
     const { timestampMs, errors, sender } = request;
     // A coordinator that rejects a commit has none.
     const isFailure = (error: string) =>

@@ -1,6 +1,7 @@
 import type { TrafficView, Writer } from "../../../faults/selection.ts";
 import type { FetchSummary, Interval } from "../../../faults/model/traffic-summary.ts";
 import type { TopicFilter } from "../../../faults/model/types.ts";
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { GroupLagEvent, RunEvent, TopicConfigEvent } from "../../../timeline/run-events.ts";
 import { type Call, type CallName, Calls, hasFailed, nameOf } from "./calls.ts";
@@ -16,6 +17,7 @@ export const MEMBER_APIS: ReadonlySet<string> = new Set([
   "JoinGroup",
   "Heartbeat",
   "ConsumerGroupHeartbeat",
+  "ShareGroupHeartbeat",
 ]);
 const COMMIT_APIS: ReadonlySet<string> = new Set(["OffsetCommit", "TxnOffsetCommit"]);
 /** The errors that are a regular part of joining a group, or of opening a connection. */
@@ -82,7 +84,7 @@ export class ObservedTraffic implements TrafficView {
   readonly topicConfigs = new Map<string, TopicConfigEvent["config"]>();
   /** Whether a service has exited by itself with an error. */
   hasCrashed = false;
-  /** The longest session or transaction timeout that a client has announced. */
+  /** The longest session or transaction timeout that a client has announced, or lock of a share group. */
   maxTimeoutMs = 0;
   /** The shortest session timeout and poll interval that any group member has announced, or 0. */
   readonly memberTimeouts = { sessionMs: 0, pollIntervalMs: 0 };
@@ -243,7 +245,7 @@ export class ObservedTraffic implements TrafficView {
   #readServedFetch(event: RunEvent): void {
     if (event.kind !== "request") return;
     const { request, process, timeMs } = event;
-    if (request.api !== "Fetch" || request.errors?.length !== 0) return;
+    if (!actsAs(request, "Fetch") || request.errors?.length !== 0) return;
     for (const { topic, partitions } of request.topics)
       for (const partition of partitions)
         this.servedFetches.set(`${topic}-${partition}`, { topic, partition, process, timeMs });
@@ -277,18 +279,17 @@ export class ObservedTraffic implements TrafficView {
     occurrences.add(timeMs, this.#clock.at(timeMs));
   }
 
-  #addArrival(
-    { api, timestampMs, topics, groups, sender }: RequestLogEntry,
-    process: ProcessTraffic,
-  ): void {
-    this.#addOccurrence(api, timestampMs);
+  #addArrival(request: RequestLogEntry, process: ProcessTraffic): void {
+    const { api, timestampMs, topics, sender } = request;
+    const apis = new Set([api, ...(sender.roles ?? [])]);
+    for (const each of apis) this.#addOccurrence(each, timestampMs);
     if (api !== "Produce") this.maxTimeoutMs = Math.max(this.maxTimeoutMs, sender.timeoutMs);
     if (sender.pollIntervalMs !== undefined) {
       const known = this.memberTimeouts;
       known.sessionMs = Math.min(known.sessionMs || Infinity, sender.timeoutMs);
       known.pollIntervalMs = Math.min(known.pollIntervalMs || Infinity, sender.pollIntervalMs);
     }
-    if (api === "Fetch") {
+    if (apis.has("Fetch")) {
       process.fetches.add(timestampMs);
       process.assignedMs = Math.min(process.assignedMs, timestampMs);
       for (const { topic } of topics) {
@@ -296,6 +297,14 @@ export class ObservedTraffic implements TrafficView {
         this.#addFetch(topic, sender);
       }
     }
+    this.#addToGroups(request, apis, process);
+  }
+
+  #addToGroups(
+    { api, timestampMs, topics, groups, sender }: RequestLogEntry,
+    apis: ReadonlySet<string>,
+    process: ProcessTraffic,
+  ): void {
     for (const name of groups) {
       const group = this.groups.get(name) ?? {
         name,
@@ -308,7 +317,7 @@ export class ObservedTraffic implements TrafficView {
       };
       this.groups.set(name, group);
       group.lastMs = Math.max(group.lastMs, timestampMs);
-      group.apis.add(api);
+      for (const each of apis) group.apis.add(each);
       if (sender.memberId !== undefined) group.memberApis.add(api);
       group.processes.add(process);
       for (const { topic } of topics) group.topics.add(topic);
@@ -334,9 +343,9 @@ function noteResponse(request: RequestLogEntry, process: ProcessTraffic): void {
  * Whether a request shows that a member needs a new assignment: JoinGroup or, in the consumer protocol (KIP-848), a fenced
  * heartbeat.
  */
-export function losesAssignment({ api, errors }: RequestLogEntry): boolean {
-  if (api !== "ConsumerGroupHeartbeat") return api === "JoinGroup";
-  return (errors ?? []).some(
+export function losesAssignment(request: RequestLogEntry): boolean {
+  if (!actsAs(request, "ConsumerGroupHeartbeat")) return request.api === "JoinGroup";
+  return (request.errors ?? []).some(
     (each) => each === "UNKNOWN_MEMBER_ID" || each === "FENCED_MEMBER_EPOCH",
   );
 }

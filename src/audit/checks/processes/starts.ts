@@ -1,3 +1,4 @@
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type { ProcessEvent, RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 
 /** One start of a process. It ends with the first Fetch or Produce request, or with an exit. */
@@ -63,8 +64,9 @@ export class Starts {
     this.#end(process, timeMs);
   }
 
-  #readRequest({ process, request: { api, timestampMs } }: RequestEvent): void {
-    const isWork = api === "Fetch" || api === "Produce";
+  #readRequest({ process, request }: RequestEvent): void {
+    const { timestampMs } = request;
+    const isWork = actsAs(request, "Fetch") || request.api === "Produce";
     if (isWork) this.#haveWorked.add(process);
     const start = this.open.get(process);
     if (start === undefined || timestampMs < start.beginMs) return;

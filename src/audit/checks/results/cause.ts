@@ -154,7 +154,18 @@ export type GeneralChange =
   | "handle-tombstones"
   | "resume-or-exit"
   | "discard-read-only"
-  | "upgrade";
+  | "upgrade"
+  | ShareChange;
+
+/** A change to a share consumer, or to the configs of its group. */
+export type ShareChange =
+  | "accept-after-output"
+  | "retry-in-place"
+  | "reject-invalid"
+  | "finish-within-lock"
+  | "dead-letters"
+  | "group-earliest"
+  | "group-read-committed";
 
 /** The changes that prevent a finding. src/audit/report/advice/advice-table.ts has the words for each. */
 export interface Fix {

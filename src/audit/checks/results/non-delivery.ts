@@ -38,10 +38,35 @@ export const EVENTS = {
 
 /**
  * How the handling of a record ended. For a loss: the group `committed` past it, the application `dropped` it without such
- * a commit, or the process `exited`. For a stall, what the process is doing instead: `looping`, `crashing` or `silent`.
+ * a commit, or the process `exited`. A share consumer may have `rejected` it, or have `exhausted` its deliveries. For a stall, what the process is doing instead: `looping`, `crashing` or `silent`.
  */
 type Ending = (typeof ENDINGS)[number];
-export const ENDINGS = ["committed", "dropped", "exited", "looping", "crashing", "silent"] as const;
+export const ENDINGS = [
+  "committed",
+  "dropped",
+  "exited",
+  "rejected",
+  "exhausted",
+  "looping",
+  "crashing",
+  "silent",
+] as const;
+
+/** Why a share group has delivered a record again. */
+export type DeliveryEnd = "released" | "lock-expiry" | "disconnect" | "leader-change";
+
+/** What a share group has done with a record. */
+export interface QueueFacts {
+  /** For `exhausted`: the limit, and how the delivery before the last one ended. */
+  readonly limit?: { readonly count: number; readonly endedBy: DeliveryEnd | undefined };
+  /** For `exhausted`: the longest time that the deliveries of a record with the same facts have taken. */
+  readonly spanMs?: number;
+  /** For `rejected` and `exhausted`, if the group has a dead-letter topic. The audit may not have its log. */
+  readonly deadLetter?: {
+    readonly topic: string;
+    readonly state: "copied" | "headers-only" | "not-written" | "unknown";
+  };
+}
 
 /** `leader-down` stands for retries that no broker can have seen. */
 type RetryEnd = "not-retriable" | "none" | "used-up" | "timed-out" | "omitted" | "leader-down";
@@ -78,6 +103,8 @@ export interface NonDelivery {
   /** Whether the sink has some of its outputs, but not all. */
   readonly hasFewerOutputs?: boolean | undefined;
   readonly stalls?: readonly Stall[] | undefined;
+  /** Set if a share group has passed it. */
+  readonly queue?: QueueFacts | undefined;
 }
 
 /** A non-delivery with its code, such as `committed-after-error`. */

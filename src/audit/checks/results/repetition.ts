@@ -26,6 +26,11 @@ export const CODES = {
   exit: "repeated-after-interruption",
   rebalance: "repeated-after-interruption",
   redelivery: "repeated-after-interruption",
+  // These four are those of a share group.
+  disconnect: "repeated-after-interruption",
+  released: "repeated-after-error",
+  "lock-expiry": "repeated-after-lock-expiry",
+  "leader-change": "repeated-after-leader-change",
   "offset-gap": "repeated-after-offset-gap",
   "repeated-input": "repeated-in-input",
 } as const;

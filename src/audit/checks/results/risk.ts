@@ -14,6 +14,7 @@ export const RISK_CODES = [
   "kafkajs-skips-partition",
   "faults-without-hit",
   "committed-without-output",
+  "dropped-at-limit",
   "server-without-fault",
 ] as const;
 
@@ -40,7 +41,8 @@ export type ProducerRisk = {
 
 type OtherRisk = { readonly subjects: readonly string[] } & Coded<{
   "faults-without-hit": { faults: readonly TestFault[] };
-  "committed-without-output": { count: number };
+  "committed-without-output": { count: number; isQueue?: boolean };
+  "dropped-at-limit": { count: number; fix: Fix };
   /** `dependency` is the value of `--dependency` that names the server, and `aliases` are its other names in `allow`. */
   "server-without-fault": {
     address: string;

@@ -1,4 +1,5 @@
 import type { EarlyCommit, OutputView } from "../../../faults/model/application.ts";
+import { actsAs } from "../../../intercept/faults/rules.ts";
 import type {
   GroupLagEvent,
   RequestEvent,
@@ -160,8 +161,9 @@ export class EarlyCommits implements OutputView {
       this.#recoveredMs = Math.min(this.#recoveredMs, event.timeMs);
   }
 
-  #readRequest({ request: { api, errors, topics, sender, timestampMs } }: RequestEvent): void {
-    if (errors !== null || (api !== "OffsetCommit" && api !== "TxnOffsetCommit")) return;
+  #readRequest({ request }: RequestEvent): void {
+    const { api, errors, topics, sender, timestampMs } = request;
+    if (errors !== null || !(actsAs(request, "OffsetCommit") || api === "TxnOffsetCommit")) return;
     const lastMs = this.#commitsMs.get(sender.port);
     if (lastMs !== undefined)
       this.#gapsMs = [...this.#gapsMs, timestampMs - lastMs].slice(-GAP_COUNT);

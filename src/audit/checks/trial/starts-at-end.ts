@@ -1,5 +1,6 @@
 // Recognizes auto.offset.reset=latest from a consumer's first requests, long before a step makes it skip records.
 import type { LedgerEvent, PartitionRef } from "../../../intercept/ledger/events.ts";
+import { generalFix } from "../findings/fix.ts";
 import type { Fix } from "../results/cause.ts";
 import { Clients } from "../evidence/clients.ts";
 
@@ -42,6 +43,8 @@ export function findStartAtEnd(events: Iterable<LedgerEvent>, topic: string): St
     }
   };
   for (const event of events) {
+    if (joinsAtEnd(event, topic))
+      return { clientId: event.clientId, fix: generalFix("group-earliest") };
     if (event.kind === "api-versions") clients.read(event);
     else if (event.kind === "assignment") forEachStart(event, (start) => (start.isAssigned = true));
     else if (event.kind === "offset-fetch")
@@ -56,6 +59,12 @@ export function findStartAtEnd(events: Iterable<LedgerEvent>, topic: string): St
   const clientId = [...starts.values()].find(isAtEnd)?.clientId;
   if (clientId === undefined) return null;
   return { clientId, fix: { changes: ["earliest"], library: clients.libraryOf(clientId) } };
+}
+
+/** A share group's start is a config of the group. */
+function joinsAtEnd(event: LedgerEvent, topic: string): boolean {
+  if (event.kind !== "assignment" || event.share?.autoOffsetReset !== "latest") return false;
+  return event.partitions.some((each) => each.topic === topic);
 }
 
 function newStart(clientId: string): Start {

@@ -40,11 +40,11 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
   return [...kinds];
 }
 
-/** Returns a doubt if a share consumer was seen, because no check covers its deliveries. */
-export function doubtShareGroups({ shareGroups }: Evidence): CodedDoubt[] {
-  return shareGroups.size === 0
+/** Returns a doubt if the ledger lacks the deliveries of a share consumer. */
+export function doubtShareGroups({ unrecordedGroups }: Evidence): CodedDoubt[] {
+  return unrecordedGroups.size === 0
     ? []
-    : [{ code: "share-consumer", groups: [...shareGroups].sort() }];
+    : [{ code: "share-consumer", groups: [...unrecordedGroups].sort() }];
 }
 
 /** Returns the doubts: the gaps in the evidence that prevent a pass even if no finding is an error. */

@@ -3,6 +3,7 @@ import { CONSOLE_CLIENT_ID } from "../../../intercept/call.ts";
 import type { UnsafeTopic } from "../../../intercept/ledger/events.ts";
 import type { DependencyUse } from "../applications/dependency-use.ts";
 import { type EarlyInputs, earlyInputsOf } from "../applications/early-inputs.ts";
+import { findDroppedAtLimit } from "../brokers/delivery-limit.ts";
 import {
   exposuresOf,
   findExpired,
@@ -11,6 +12,7 @@ import {
   usagesOf,
 } from "../brokers/exposures.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
+import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Deliveries } from "../inputs/deliveries.ts";
 import { generalFix } from "../findings/fix.ts";
@@ -83,7 +85,7 @@ const RULES: Readonly<Record<CodedRisk["code"], Rule>> = {
   },
   "committed-without-output": {
     // Each traffic needs a kill of its own, because it may have another consumer than the last.
-    find: ({ early }) =>
+    find: ({ evidence, early }) =>
       early.flatMap(({ counts, survived }) =>
         [...counts]
           .filter(([topic]) => !survived.has(topic))
@@ -91,11 +93,21 @@ const RULES: Readonly<Record<CodedRisk["code"], Rule>> = {
             code: "committed-without-output",
             subjects: [topic],
             count,
+            isQueue: progressOn(evidence, topic).some(({ records }) => records !== undefined),
           })),
       ),
     isRuledOut: (topic, { evidence, early }) =>
       early.every(({ counts, areSinksTopics }) => areSinksTopics || !counts.has(topic)) &&
       commitsOnlyInTransactions(evidence, topic),
+  },
+  "dropped-at-limit": {
+    find: ({ evidence }) => findDroppedAtLimit(evidence),
+    // A sink shows whether those records were processed.
+    isRuledOut: (topic, { evidence, run }) =>
+      (run?.arrivals ?? null) !== null ||
+      evidence.source.traffics.some(
+        (each) => (each.topics ?? [each.topic]).includes(topic) && each.sinkTopic !== topic,
+      ),
   },
   "server-without-fault": {
     find: ({ run }) => run?.dependencies.risks ?? [],
@@ -218,9 +230,13 @@ function isCounted({ source, producers, logs, cluster }: Evidence, topic: string
 }
 
 /** Whether the offsets of a topic take effect together with the application's output and its state. */
-function commitsOnlyInTransactions({ logs, consumers, transactions }: Evidence, topic: string) {
-  const commits = logs.all
-    .flatMap((log) => (log.topic === topic ? consumers.progressOn(log, transactions) : []))
-    .flatMap((progress) => progress.commits);
+function commitsOnlyInTransactions(evidence: Evidence, topic: string) {
+  const commits = progressOn(evidence, topic).flatMap((progress) => progress.commits);
   return commits.length > 0 && commits.every(({ transaction }) => transaction !== null);
+}
+
+function progressOn({ logs, consumers, transactions }: Evidence, topic: string): GroupProgress[] {
+  return logs.all.flatMap((log) =>
+    log.topic === topic ? consumers.progressOn(log, transactions) : [],
+  );
 }

@@ -19,6 +19,8 @@ export interface Recipe {
   readonly text?: string;
   /** The words that lead to the configs, if the requests do not show that they are needed. */
   readonly condition?: string;
+  /** Set if the configs are those of a share group. */
+  readonly scope?: "group";
 }
 
 /** The words for a change. `unknown` has Kafka's names, and serves each library that is not listed. A framework's words come first. */
@@ -339,7 +341,18 @@ export const CLIENT_CHANGES = {
   },
 } satisfies Record<ClientChange, Row>;
 
-/** The changes that are the same with every library: the configs of a topic, or sentences. */
+const EXPLICITLY =
+  "With implicit acknowledgement, which is the default, the next poll accepts every record, so acknowledge each yourself (share.acknowledgement.mode=explicit).";
+const RENEW =
+  "Renew the lock meanwhile if the client can (AcknowledgeType.RENEW, kgo.AckRenew), which confluent-kafka cannot yet.";
+const GROUP_CONFIG =
+  "It is a config of the group, and not of the client: set it with kafka-configs --alter --group before the first consumer starts, and here with the option groups.";
+
+function setOnGroup(name: string, value: string): Recipe {
+  return { ...set(name, value, GROUP_CONFIG), scope: "group" };
+}
+
+/** The changes that are the same with every library: the configs of a topic or a share group, or sentences. */
 export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> = {
   "min-isr-2": set("min.insync.replicas", "2", "That needs a replication factor of 3."),
   fsync: set("flush.messages", "1"),
@@ -400,6 +413,21 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
     "After a failover, a pooled connection can stay alive on a server that has become read-only, so each retry on it fails. " +
     "Discard a connection that gets 25006, or let the pool's check discard one for which SHOW transaction_read_only returns on. Then retry on a new one.",
   upgrade: "Upgrade the client library to a version with the fix.",
+  "accept-after-output": `Accept a record only after its output is written, and not while it waits in a pool or a queue. ${EXPLICITLY}`,
+  "retry-in-place":
+    "Retry a failed call in place until it succeeds, and only then accept the record. A release, an exit and an expired lock each use up a delivery, " +
+    `and the record comes back at once. Reject only a record that no retry can cure. ${RENEW} ${EXPLICITLY}`,
+  "reject-invalid":
+    "Catch the error for each record, reject one that cannot be parsed, and go on. A crash uses up a delivery of every record that the worker holds.",
+  "finish-within-lock":
+    "Finish all records of a poll before their lock expires: poll fewer (max.poll.records with share.acquire.mode=record_limit), " +
+    `or raise share.record.lock.duration.ms on the group. ${RENEW}`,
+  "dead-letters":
+    'To keep what the group gives up, create a topic whose name begins with "dlq.", with errors.deadletterqueue.group.enable=true. ' +
+    "On the group, set errors.deadletterqueue.topic.name to it, and errors.deadletterqueue.copy.record.enable=true, without which a dead letter has only headers. " +
+    "Name the topic with --or-expect.",
+  "group-earliest": setOnGroup("share.auto.offset.reset", "earliest"),
+  "group-read-committed": setOnGroup("share.isolation.level", "read_committed"),
 };
 
 const BEFORE_IDEMPOTENCE = {
@@ -479,7 +507,7 @@ export function recipeOf(
   change: ClientChange | GeneralChange,
   library: Library,
   framework?: Framework,
-): Recipe & Pick<Row, "scope"> {
+): Omit<Recipe, "scope"> & { readonly scope: Row["scope"] | "group" } {
   if (isGeneral(change)) {
     const words = GENERAL_CHANGES[change];
     return { scope: "topic", ...(typeof words === "string" ? { text: words } : words) };

@@ -36,7 +36,7 @@ export function describeFix(fix: Fix, principle?: Principle): Advice {
   const verb = condition === undefined ? "Set" : `${condition}, set`;
   const settings = [
     describeConfigs(verb, configs, CONFIG_PLACES[fix.framework ?? library]),
-    library === "unknown" && configs.some(({ scope }) => scope !== "topic") ? UNKNOWN_LIBRARY : "",
+    library === "unknown" && configs.some(({ scope }) => isOfClient(scope)) ? UNKNOWN_LIBRARY : "",
   ];
   const texts = recipes.flatMap(({ configs: own, text = "" }) => [...(own ? settings : []), text]);
   const precautions = PRECAUTIONS.map(([changes, words]) =>
@@ -44,6 +44,10 @@ export function describeFix(fix: Fix, principle?: Principle): Advice {
   );
   const sentences = [...texts, ...precautions].flatMap((text) => text.split(/(?<=\.) /));
   return { ...fix, text: [...new Set(sentences.filter(Boolean))].join(" "), configs };
+}
+
+function isOfClient(scope: string): boolean {
+  return scope === "producer" || scope === "consumer";
 }
 
 /** `clientPlace` replaces "on the producer" and "on the consumer". */
@@ -54,7 +58,7 @@ function describeConfigs(
 ): string {
   const parts = [...new Set(configs.map(({ scope }) => scope))].map((scope) => {
     const changes = configs.filter((config) => config.scope === scope);
-    const place = (scope === "topic" ? undefined : clientPlace) ?? `on the ${scope}`;
+    const place = (isOfClient(scope) ? clientPlace : undefined) ?? `on the ${scope}`;
     return `${list(changes.map(({ name, value }) => `${name}=${value}`))} ${place}`;
   });
   return parts.length === 0 ? "" : `${verb} ${parts.join(", and ")}.`;

@@ -1,10 +1,10 @@
 // Composes the cause for a record that did not arrive: a sentence for what happened where, and one for what made it final.
 import type { CallName } from "../../checks/processes/calls.ts";
-import type { NonDelivery } from "../../checks/results/non-delivery.ts";
+import type { DeliveryEnd, NonDelivery, QueueFacts } from "../../checks/results/non-delivery.ts";
 import type { Stall } from "../../checks/results/liveness.ts";
 import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
-import { list } from "../text/grammar.ts";
+import { formatCount, list } from "../text/grammar.ts";
 import { formatSeconds, quote } from "../text/values.ts";
 
 type Words<Key extends keyof NonDelivery> = Readonly<
@@ -24,6 +24,7 @@ const PLACES: Words<"lastSeen"> = {
 const EVENTS: Words<"event"> = {
   nothing: ({ ending, markedBy, isNewest, stalls = [] }) =>
     ending === "exited" ||
+    ending === "exhausted" ||
     markedBy ||
     isNewest === true ||
     stalls.some(({ lastError }) => lastError !== undefined)
@@ -67,19 +68,45 @@ const RELEASES: Readonly<Record<NonNullable<NonDelivery["releasedBy"]>, string>>
   "own-position": "The application had moved its own position (outside Kafka) past them",
 };
 
+const ACCEPTED = "The worker, or its next poll, had already accepted them";
+
+const DELIVERY_ENDS: Readonly<Record<DeliveryEnd, string>> = {
+  released: "The worker had released them, and a released record comes back at once.",
+  "lock-expiry": "Their locks had expired before the worker acknowledged them.",
+  disconnect: "The worker had exited or disconnected while it held them.",
+  "leader-change": "",
+};
+
+const DEAD_LETTERS: Readonly<
+  Record<NonNullable<QueueFacts["deadLetter"]>["state"], (topic: string) => string>
+> = {
+  copied: (topic) =>
+    `Their copies are in the dead-letter topic ${topic}. If that is a valid outcome, add --or-expect topic:${topic}.`,
+  "headers-only": (topic) =>
+    `Their dead letters in ${topic} have only headers, and not the record.`,
+  "not-written": (topic) =>
+    `The broker could not write them to the dead-letter topic ${topic}, and dropped them. Its log says why.`,
+  unknown: (topic) =>
+    `The audit has not read the dead-letter topic ${topic}, so it cannot tell whether they are there. If that is a valid outcome, add --or-expect topic:${topic}.`,
+};
+
 const ENDINGS: Words<"ending"> = {
-  committed: ({ releasedBy, hasFewerOutputs }) =>
+  committed: ({ releasedBy, hasFewerOutputs, queue }) =>
     releasedBy === undefined
-      ? `The group then committed past them${hasFewerOutputs === true ? "" : " without their output"}.`
-      : `${RELEASES[releasedBy]}.`,
+      ? `${queue ? "The worker then accepted" : "The group then committed past"} them${hasFewerOutputs === true ? "" : " without their output"}.`
+      : `${queue ? ACCEPTED : RELEASES[releasedBy]}.`,
+  rejected: () => "The worker then rejected them, which is final.",
+  exhausted: ({ queue: { limit, spanMs = 0 } = {} }) =>
+    `Each was delivered ${limit?.count} times within ${formatCount(spanMs)} ms, which is the group's limit, and was then dropped without an error at any client.` +
+    (limit?.endedBy === undefined ? "" : ` ${DELIVERY_ENDS[limit.endedBy]}`),
   dropped: ({ releasedBy, lastSeen }) =>
     releasedBy === "own-position" && lastSeen !== "topic"
       ? `${RELEASES[releasedBy]}, and did not process them again.`
       : "The application went on without them.",
-  exited: ({ releasedBy = "acceptance", storedIn, lastSeen }) =>
+  exited: ({ releasedBy = "acceptance", storedIn, lastSeen, queue }) =>
     storedIn !== undefined
       ? `${lastSeen === "stored" ? "" : `They were stored in ${storedIn}. `}The process then ended, and its successor did not send them.`
-      : `${RELEASES[releasedBy]} when the process ended with their output unfinished.`,
+      : `${queue ? ACCEPTED : RELEASES[releasedBy]} when the process ended with their output unfinished.`,
   looping: () => "The process keeps trying, and gets no further.",
   crashing: () => "The process exits again after each restart.",
   silent: () => "The process stays alive, and does nothing more with them.",
@@ -105,11 +132,13 @@ export function describeNonDelivery(facts: NonDelivery): string {
   }
   const isNamed = ({ lastError }: Stall): boolean =>
     facts.call !== undefined && lastError?.error === facts.error;
+  const { deadLetter } = facts.queue ?? {};
   const eventSentence = EVENTS[event](facts);
   const end = markedBy === undefined ? ENDINGS[ending](facts) : describeMark(markedBy, ending);
   return [
     PLACES[lastSeen](facts),
     ...(event === "no-fault" ? [end, eventSentence] : [eventSentence, end]),
+    deadLetter ? DEAD_LETTERS[deadLetter.state](deadLetter.topic) : "",
     facts.isNewest === true ? NEWEST : "",
     facts.isInBacklog === true ? BACKLOG_OR_REBALANCE : "",
     hasFewerOutputs === true ? FEWER_OUTPUTS : "",

@@ -19,6 +19,13 @@ const BETWEEN: Readonly<Record<Repetition["between"], string>> = {
   exit: "The process ended, and its successor processed the same input again.",
   rebalance: "After a rebalance, the group fetched the same input again.",
   redelivery: "The consumer went back, and fetched the same input again.",
+  disconnect:
+    "The worker's session ended before an acknowledgement had taken effect, so its group delivered the input again.",
+  released: "The worker released the input, and its group delivered it again.",
+  "lock-expiry":
+    "The lock of the input expired before it was acknowledged, so its group delivered it again. At the limit of deliveries, it would have dropped it.",
+  "leader-change":
+    "The partition's leader changed before an acknowledgement had taken effect, so the new leader delivered the input again.",
   "offset-gap":
     "Each of these inputs follows a gap in the offsets, such as a transaction marker or an aborted record leaves. No failure, restart or redelivery was seen between its outputs.",
   "repeated-input":

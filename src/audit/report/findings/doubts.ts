@@ -87,9 +87,9 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
       "Check the topic names and the errors of the producers, and audit before you delete the topics.",
   }),
   "share-consumer": ({ groups }) => ({
-    reason: `A share consumer reads as ${formatList(groups.map((group) => `group ${JSON.stringify(group)}`))}, and the audit cannot check share groups (KIP-932). They may have lost records.`,
+    reason: `A share consumer reads as ${formatList(groups.map((group) => `group ${JSON.stringify(group)}`))}, and its deliveries were not recorded, so the audit cannot tell what became of them.`,
     remedy:
-      "Check in your own test that each record was processed. To audit only the topics that no share group reads, use the option topics or holdfast audit --topic.",
+      "Run it again. On Apache Kafka, the brokers must describe the group's configs, which include share.delivery.count.limit from 4.3 on.",
   }),
   "loss-removed": ({ topic, partition, offset }) => ({
     reason: `Partition ${topic}-${partition} acknowledged two writes at offset ${offset}, so it lost one. Retention or DeleteRecords has since removed the evidence.`,

@@ -38,14 +38,20 @@ const WORDS: WordsByCode<CodedRisk, { readonly reason: string; readonly remedy?:
     remedy:
       "Check that the rule matches what the client and the broker do, and wait for the fault's hit before you count or audit.",
   }),
-  "committed-without-output": ({ subjects, count }) => ({
+  "committed-without-output": ({ subjects, count, isQueue }) => ({
     reason:
-      `A group had committed ${records(count)} of ${formatList(subjects)} while the sink still lacked ${agree(count, "its", "their")} output. ` +
+      `${isQueue ? "A share consumer had accepted" : "A group had committed"} ${records(count)} of ${formatList(subjects)} while the sink still lacked ${agree(count, "its", "their")} output. ` +
       "A crash loses such records unless the application has stored them, and no kill has met one. " +
       "A store that shows a write late, such as a search index, looks the same.",
     remedy:
-      "Commit an offset only after its output is written. If the application has a durable buffer or such a store, show that with a kill: " +
+      (isQueue
+        ? "Accept a record only after its output is written. With implicit acknowledgement, the next poll accepts it. "
+        : "Commit an offset only after its output is written. ") +
+      "If the application has a durable buffer or such a store, show that with a kill: " +
       'add application-crash to the faults of a run, or call cluster.scenario("application-crash", { crash }) during a traffic.',
+  }),
+  "dropped-at-limit": ({ subjects, count }) => ({
+    reason: `A share group has dropped ${records(count)} of ${formatList(subjects)} at its limit of deliveries, and no sink shows whether ${agree(count, "it was", "they were")} processed.`,
   }),
   "server-without-fault": ({ address, dependency }) => ({
     reason: `The application calls the server at ${address}, which gets no fault, so nothing has tested what becomes of a record whose call fails.`,

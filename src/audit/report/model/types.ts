@@ -154,7 +154,7 @@ export interface Advice extends Fix {
    * only the application's code can change.
    */
   readonly configs: readonly {
-    readonly scope: "producer" | "consumer" | "topic";
+    readonly scope: "producer" | "consumer" | "topic" | "group";
     readonly name: string;
     readonly value: string;
   }[];

@@ -9,6 +9,7 @@ import type { IdentifiedAttempt, IdHistory } from "../../checks/evidence/id-hist
 import type { LogIndex } from "../../checks/evidence/log-index.ts";
 import type { Send } from "../../checks/evidence/sends.ts";
 import type {
+  AcknowledgeEvent,
   EndTransactionEvent,
   FetchEvent,
   InitProducerIdEvent,
@@ -18,7 +19,15 @@ import type {
 } from "../../../intercept/ledger/events.ts";
 
 /** The max number of fetches, lookups and commits that a trace shows for one offset. */
-const MAX_STEPS_PER_OFFSET = 8;
+const MAX_STEPS_PER_OFFSET = 10;
+
+const ACKNOWLEDGEMENTS = {
+  accept: "accepted it",
+  release: "released it",
+  reject: "rejected it",
+  renew: "renewed its lock",
+  gap: "reported a gap at its offset",
+};
 
 /** An offset that a record has had, and the consumers' requests about it. */
 interface Watch extends Copy {
@@ -83,6 +92,7 @@ class StepReader {
     for (const event of this.#evidence.source.events()) {
       if (event.kind === "fetch") this.#readFetch(event);
       else if (event.kind === "offset-commit") this.#readCommit(event);
+      else if (event.kind === "acknowledge") this.#readAcknowledgement(event);
       else if (event.kind === "list-offsets") this.#readLookup(event);
       else if (event.kind === "end-transaction" || event.kind === "init-producer-id")
         this.#readEnding(event);
@@ -100,7 +110,7 @@ class StepReader {
         const finalEpoch =
           offset >= log.endOffset ? -1 : (log.epochAt(offset) ?? batch.leaderEpoch);
         if (isDisplaced === (finalEpoch === batch.leaderEpoch)) continue;
-        const text = `Client ${quote(clientId)} fetched it${watch.isFetched ? " again" : ""} from ${nameOf(log)} on node ${nodeId}.`;
+        const text = `Client ${quote(clientId)} fetched it${watch.isFetched ? " again" : ""} from ${nameOf(log)} on node ${nodeId}${fetched.deliveryCount === undefined ? "" : ` (delivery ${fetched.deliveryCount})`}.`;
         watch.isFetched = true;
         watch.groups.clear();
         watch.steps.push({ kind: "fetch", timeMs, text });
@@ -125,6 +135,14 @@ class StepReader {
           (committed.isAcknowledged ? "" : unacknowledged);
         steps.push({ kind: "commit", timeMs, text });
       }
+    }
+  }
+
+  #readAcknowledgement({ partitions, timeMs, clientId }: AcknowledgeEvent): void {
+    for (const { first, last, type, ...partition } of partitions) {
+      const text = `Client ${quote(clientId)} ${ACKNOWLEDGEMENTS[type]}.`;
+      for (const { offset, steps } of this.#watchesOn(partition))
+        if (first <= offset && offset <= last) steps.push({ kind: "commit", timeMs, text });
     }
   }
 

@@ -1,10 +1,13 @@
 import type { CompressionType } from "../../../../../src/base/offload.ts";
 import type { AuditOptions, AuditRequest } from "../../../../../src/audit/checks/results/types.ts";
+import type { ShareRules } from "../../../../../src/intercept/call.ts";
 import type { RunEvent } from "../../../../../src/timeline/run-events.ts";
 import { auditCluster } from "../../../../../src/audit/report/audit.ts";
 import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import type {
+  AcknowledgeEvent,
   EventOrigin,
+  FetchEvent,
   LedgerEvent,
   PartitionRef,
 } from "../../../../../src/intercept/ledger/events.ts";
@@ -80,6 +83,13 @@ const OFFSETS_STATE: PartitionState = {
   leaderEpoch: 0,
   isr: [1, 2, 3],
   isUnclean: false,
+};
+const SHARE_RULES: ShareRules = {
+  lockDurationMs: 30_000,
+  deliveryCountLimit: 5,
+  autoOffsetReset: "earliest",
+  deadLetterTopic: null,
+  copiesDeadLetters: false,
 };
 const PRODUCER = { transactionalId: "payments", producerId: 7, producerEpoch: 0 };
 
@@ -303,6 +313,31 @@ export class Script {
     ];
     const origin = this.#origin(clientId, undefined, this.#state(partition).leader ?? 1);
     this.events.push({ kind: "fetch", isReadCommitted, partitions, ...origin });
+  }
+
+  /** Delivers records of partition 0 to a member of the share group "workers". */
+  acquire(
+    first: number,
+    last: number,
+    deliveryCount = 1,
+    { memberId = "member", ...rules }: Partial<ShareRules & { memberId: string }> = {},
+  ): void {
+    this.fetch(first, last, { clientId: "worker", isReadCommitted: false });
+    const event = this.events.pop() as FetchEvent;
+    const share = { ...SHARE_RULES, ...rules, group: "workers", memberId, arrivalMs: event.timeMs };
+    const partitions = event.partitions.map((each) => ({ ...each, deliveryCount }));
+    this.events.push({ ...event, partitions, share });
+  }
+
+  acknowledge(
+    type: AcknowledgeEvent["partitions"][number]["type"],
+    first: number,
+    last = first,
+    memberId = "member",
+  ): void {
+    const partitions = [{ first, last, type, ...this.#ref(0) }];
+    const member = { group: "workers", memberId };
+    this.events.push({ kind: "acknowledge", partitions, ...member, ...this.#origin("worker") });
   }
 
   lookUpLatest(clientId = "reader"): void {
