@@ -25,7 +25,12 @@ export type {
 export type { NodeOptions, NodeRole, NodeState, NodeInfo } from "./kit/control/api/types.ts";
 export type { ClusterInfo, ClusterStatus, FaultInfo, LinkFault } from "./kit/control/api/types.ts";
 export type { PartitionStatus, ReplicaStatus, CoordinatorKey } from "./kit/control/api/types.ts";
-export type { TopicOptions, ReadTopicOptions, TopicRecord } from "./kit/control/api/types.ts";
+export type {
+  GroupOptions,
+  TopicOptions,
+  ReadTopicOptions,
+  TopicRecord,
+} from "./kit/control/api/types.ts";
 export type { WaitOptions, StartOptions } from "./kit/control/api/types.ts";
 export type { RequestFaultRule, RequestMatch, RequestTrigger } from "./kit/control/api/types.ts";
 export type { RequestFilter, LoggedRequest } from "./kit/control/api/types.ts";

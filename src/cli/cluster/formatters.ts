@@ -77,6 +77,7 @@ const FORMATTERS: Formatters = {
   addPartitions: ({ partitionCount }, { topic }) =>
     `Topic ${topic} has ${partitionCount} partitions`,
   configureTopic: (_output, { topic }) => `Changed the configs of topic ${topic}`,
+  configureGroup: (_output, { group }) => `Changed the configs of group ${group}`,
   reassign: (_output, { topic, partition, replicas }) =>
     `${topic}/${partition}: replicas ${replicas.join()}`,
   electUnclean: ({ id }, { topic, partition }) => `node ${id}: leader of ${topic}/${partition}`,

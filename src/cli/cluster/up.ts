@@ -20,6 +20,7 @@ interface UpOptions extends ClusterLocation, SecurityFlags, TargetFlags {
   readonly profile?: ClusterProfile;
   readonly config?: ClusterSpec["config"];
   readonly topic?: Readonly<Record<string, TopicOptions>>;
+  readonly group?: ClusterSpec["groups"];
   readonly basePort: number;
   readonly host?: string;
   readonly advertise?: Readonly<Record<string, string>>;
@@ -62,7 +63,7 @@ export function upCommand(): Command {
     .option("--control-port <port>", "The control API's port (default: a free one)", parseInteger)
     .option("--no-ledger", "Do not record requests for audits, which takes up to 4 GiB per node")
     .option("--timeout-ms <ms>", "Time limit", parseInteger, 60_000);
-  const { profile, config, topics, host, advertise, schemaRegistryPort, security } =
+  const { profile, config, topics, groups, host, advertise, schemaRegistryPort, security } =
     CLUSTER_OPTIONS;
   addFlags(command, {
     profile: {
@@ -72,6 +73,7 @@ export function upCommand(): Command {
     },
     config,
     topics,
+    groups,
     host,
     advertise,
     schemaRegistryPort,
@@ -107,6 +109,7 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     profile: options.profile ?? defaultProfileOf(options),
     config: Object.fromEntries(settings.map(({ key, value }) => [key, value])),
     topics: options.topic,
+    groups: options.group,
     security: securityOf(options),
     dataDir: dataDir === undefined ? undefined : resolve(dataDir),
     basePort: basePort === 0 ? undefined : basePort,

@@ -11,6 +11,7 @@ beforeAll(async () => {
     profile: "durable",
     config: FAST_FAILOVER,
     topics: { orders: { partitions: 1 } },
+    groups: { workers: { config: { "share.auto.offset.reset": "earliest" } } },
   });
   await send(cluster, "orders", "a");
 });
@@ -63,6 +64,24 @@ test("configureTopic returns the configs that undo it", async () => {
   const set = (value: string | null) => cluster.configureTopic("orders", { "flush.ms": value });
   expect(await set("5")).toEqual({ "flush.ms": null });
   expect(await set(null)).toEqual({ "flush.ms": "5" });
+});
+
+test("configureGroup changes what the option groups has set, and rejects a bad key or value", async () => {
+  const change = { "share.auto.offset.reset": null, "share.delivery.count.limit": 3 };
+  const undo = await cluster.configureGroup("workers", change);
+  expect(undo).toEqual({
+    "share.auto.offset.reset": "earliest",
+    "share.delivery.count.limit": null,
+  });
+  expect(await cluster.configureGroup("workers", undo)).toEqual({
+    "share.auto.offset.reset": null,
+    "share.delivery.count.limit": "3",
+  });
+  for (const key of ["share.auto.offset.reset", "auto.offset.reset"]) {
+    const call = cluster.configureGroup("workers", { [key]: "first" });
+    await expect(call).rejects.toThrow(new RegExp(`^Cannot configure group "workers": .*${key}`));
+    await expect(call).rejects.toMatchObject({ code: "INVALID_CONFIG" });
+  }
 });
 
 test("configureTopic takes numbers and booleans, as createTopic does", async () => {

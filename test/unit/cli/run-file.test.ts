@@ -39,6 +39,19 @@ describe("holdfast.yaml", () => {
     });
   });
 
+  test("passes the configs of groups to the cluster", () => {
+    const text = `
+      command: ./app
+      group:
+        workers: { config: { share.auto.offset.reset: earliest } }`;
+    expect(configOf(optionsOf(read(text))).spec.groups).toEqual({
+      workers: { config: { "share.auto.offset.reset": "earliest" } },
+    });
+    expect(() => read("group: { workers: { share.auto.offset.reset: earliest } }")).toThrow(
+      "share.auto.offset.reset",
+    );
+  });
+
   test.for(["1.10", "01234", "12345678901234567890", "1e3", "0x1F", "+1", "-0", ".inf", "True"])(
     "gives the application %s as it is written",
     (word) => {

@@ -76,6 +76,7 @@ const position = z.object({ partition: count, offset: z.int() });
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
 const successor = selector.optional().describe("The node to move to; default any other");
+const previousConfigs = z.object({ previous: z.record(z.string(), z.string().nullable()) });
 const sharePartition = {
   topic: name.optional().describe("With a share group, the topic of its share coordinator"),
   partition: count.optional().describe("With a share group, the partition of that topic"),
@@ -526,9 +527,22 @@ const TABLE = {
     kind: "waiting-mutation",
     summary: "Set or remove configs of a topic",
     input: input({ ...schemaOf("configure-topic"), ...wait }),
-    output: z.object({ previous: z.record(z.string(), z.string().nullable()) }),
+    output: previousConfigs,
     arguments: ["topic"],
     example: { topic: "orders", config: { "min.insync.replicas": 1 } },
+  },
+  configureGroup: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Set or remove configs of a group",
+    input: input({
+      group: name.describe("The group's id"),
+      config: schemaOf("configure-topic").config.describe("Group configs; null removes one"),
+      ...wait,
+    }),
+    output: previousConfigs,
+    arguments: ["group"],
+    example: { group: "workers", config: { "share.auto.offset.reset": "earliest" } },
   },
   reassign: {
     group: "Topics and groups",

@@ -87,6 +87,7 @@ export const clusterSpec = input({
     .optional(),
   config: config.optional(),
   topics: z.record(z.string(), input(topicOptions)).optional(),
+  groups: z.record(name, input({ config: config.optional() })).optional(),
   profile: profile.optional(),
   security: securityOptions.optional(),
   dataDir: name.optional(),

@@ -8,7 +8,7 @@ import type { SecurityInfo, SecurityOptions } from "./security.ts";
 
 export type { TopicRecord } from "../../../client/topic-read.ts";
 
-/** Broker or topic configs by their Kafka names, such as `{ "min.insync.replicas": 2 }`. */
+/** Broker, topic or group configs by their Kafka names, such as `{ "min.insync.replicas": 2 }`. */
 export type Config = Readonly<Record<string, string | number | boolean>>;
 
 /** A value of Kafka's `process.roles`. */
@@ -53,6 +53,12 @@ export interface TopicOptions<Node = number> {
   readonly config?: Config | undefined;
 }
 
+/** The options of a consumer group or a share group. */
+export interface GroupOptions {
+  /** Group configs, such as `{ "share.auto.offset.reset": "earliest" }`. */
+  readonly config?: Config | undefined;
+}
+
 /** The shape of a cluster. Every field is optional. */
 export interface ClusterSpec {
   /** The brokers to use: `"holdfast"` (default), or `"kafka"` for Apache Kafka nodes that are started behind a proxy. */
@@ -84,6 +90,8 @@ export interface ClusterSpec {
   readonly security?: SecurityOptions | undefined;
   /** Topics to create, by name. The start fails if `dataDir` has one of them, but with other values. */
   readonly topics?: Readonly<Record<string, TopicOptions>> | undefined;
+  /** The configs of groups, by group id. They are set before the start resolves, and replace other values in `dataDir`. */
+  readonly groups?: Readonly<Record<string, GroupOptions>> | undefined;
   /**
    * The directory for the nodes' data and logs. It is kept, and a later cluster can start from it.
    * Default: a temporary directory that is removed when the cluster closes.

@@ -354,6 +354,21 @@ export class Cluster {
     return (await this.#connection.call("configureTopic", input)).previous;
   }
 
+  /**
+   * Sets configs of a group, or removes those whose value is null. The group need not exist yet. Resolves when the
+   * brokers have the change, with the configs that undo it. Rejects with `INVALID_CONFIG` for a bad key or value.
+   *
+   * @example await cluster.configureGroup("workers", { "share.auto.offset.reset": "earliest" });
+   */
+  async configureGroup(
+    group: string,
+    config: Readonly<Record<string, string | number | boolean | null>>,
+    options: WaitOptions = {},
+  ): Promise<Record<string, string | null>> {
+    const input = { ...checked(options), group, config };
+    return (await this.#connection.call("configureGroup", input)).previous;
+  }
+
   /** Moves a partition to these nodes. Returns the ids of the previous ones when the reassignment is complete. */
   async reassign(
     topic: string,

@@ -390,6 +390,12 @@ export const CLUSTER_OPTIONS = {
     help: "Create a topic",
     save: save.asIs,
   },
+  groups: {
+    type: values.groups,
+    flag: "--group <name:key=value>",
+    help: "Set a config of a group, such as workers:share.auto.offset.reset=earliest",
+    save: save.asIs,
+  },
   dataDir: {
     type: values.text,
     flag: "--data-dir <directory>",

@@ -8,7 +8,7 @@ import { SHELL } from "../../application/execution/process-tree.ts";
 import type { RequestStep } from "../../application/delivery/common/request-step.ts";
 import type { DependencyOptions } from "../../application/addresses/dependency-option.ts";
 import type { SetupStep } from "../../application/options.ts";
-import type { TopicOptions } from "../../../kit/control/api/types.ts";
+import type { GroupOptions, TopicOptions } from "../../../kit/control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
 import { problemOfEntry } from "../../../audit/checks/results/risk.ts";
 import { KNOWN_PRINCIPLES } from "../../../audit/checks/verdict/principle.ts";
@@ -249,6 +249,17 @@ export const topics: ValueType<Readonly<Record<string, TopicOptions>>> = {
           : value,
     ),
   parse: (argument, earlier) => ({ ...earlier, ...Object.fromEntries([parseTopic(argument)]) }),
+  collects: "map",
+};
+
+/** The options of groups, whose configs a flag takes as `NAME:KEY=VALUE`. A name and a value may contain colons. */
+export const groups: ValueType<Readonly<Record<string, GroupOptions>>> = {
+  schema: ({ cluster }) => cluster.groups.unwrap(),
+  parse(argument, earlier) {
+    const [, name, pair = ""] = /^(.+?):([^:=]+=.*)$/s.exec(argument) ?? [];
+    if (name === undefined) fail("Expected NAME:KEY=VALUE.");
+    return { ...earlier, [name]: { config: { ...earlier?.[name]?.config, ...pairs.parse(pair) } } };
+  },
   collects: "map",
 };
 

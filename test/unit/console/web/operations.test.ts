@@ -37,6 +37,7 @@ test("the pages call every operation of the control API that they have no equiva
     "waitForLeaderChange",
     "addPartitions",
     "configureTopic",
+    "configureGroup",
     "reassign",
     "electUnclean",
     "expireProducers",

@@ -4,7 +4,7 @@ import type { RequestLogEntry } from "../../../../intercept/supervised/request-l
 import type { NodeInfo } from "../../../control/api/types.ts";
 import type { Admin } from "./admin.ts";
 import { groupsWithMembers } from "./expiry.ts";
-import { describeTopicConfigs } from "./topic-changes.ts";
+import { describeConfigs } from "./configs.ts";
 
 /** Describes the brokers and topics, and the groups whose members have sent one of `requests`. */
 export async function overviewOf(
@@ -16,7 +16,7 @@ export async function overviewOf(
   const { partitions } = snapshot;
   const groups = groupsWithMembers(requests);
   const names = [...new Set(partitions.map(({ topic }) => topic))];
-  const configs = await describeTopicConfigs(admin, names);
+  const configs = await describeConfigs(admin, "topic", names);
   const topics = names.map((name, index) => {
     const valueOf = (key: string) => configs[index]?.find((each) => each.name === key)?.value ?? "";
     return {

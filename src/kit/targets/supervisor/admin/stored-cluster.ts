@@ -4,7 +4,7 @@ import { APIS } from "../../../../protocol/apis.ts";
 import type { PartitionView } from "../../../../server/process/parent.ts";
 import type { ClusterSpec, Config, TopicOptions } from "../../../control/api/types.ts";
 import type { Admin } from "./admin.ts";
-import { describeTopicConfigs } from "./topic-changes.ts";
+import { describeConfigs } from "./configs.ts";
 
 /** The DescribeConfigs resource of the dynamic defaults of all brokers. */
 const CLUSTER_DEFAULTS = { resourceType: 4, resourceName: "", configurationKeys: null };
@@ -33,7 +33,7 @@ export async function checkStoredCluster(
   for (const [name, options] of Object.entries(topics)) {
     const stored = partitions.filter(({ topic }) => topic === name);
     if (stored.length === 0) continue;
-    const [configs = []] = await describeTopicConfigs(admin, [name]);
+    const [configs = []] = await describeConfigs(admin, "topic", [name]);
     differences.push(
       ...placementDifferences(`the topic ${name}`, stored, options),
       ...configDifferences(`the topic ${name}`, configs, options.config ?? {}),

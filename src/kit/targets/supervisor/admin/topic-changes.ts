@@ -5,21 +5,13 @@ import { Pending } from "../../../../client/wait.ts";
 import { APIS } from "../../../../protocol/apis.ts";
 import { errorName } from "../../../../protocol/errors/kafka-error.ts";
 import { newPartitionCount } from "../../../control/api/schemas.ts";
-import type { Injected } from "../../../../faults/table.ts";
 import { unlessCancelled } from "../state/caller.ts";
 import { type Admin, pendingIfFailed } from "./admin.ts";
 import type { PartitionId, SupervisedNode } from "../../nodes/node.ts";
 import { nameOf } from "../../../../client/topic-problems.ts";
 
 const TIMEOUT_MS = 5_000;
-export const TOPIC_RESOURCE = 2;
-const DYNAMIC_TOPIC_CONFIG = 1;
-const SET = 0;
-const DELETE = 1;
 const UNCLEAN_ELECTION = 1;
-
-/** A topic's own configs by name. Null stands for the brokers' default. */
-type TopicOverrides = Readonly<Record<string, string | null>>;
 
 /** Adds partitions, and resolves with the topic's partition count when all brokers know their leaders. */
 export async function addPartitions(admin: Admin, topic: string, added: number): Promise<number> {
@@ -76,61 +68,6 @@ export async function reassign(
   // A cancelled scenario needs the result, to take its change back.
   await completion.catch(unlessCancelled);
   return previous.replicas;
-}
-
-/** Converts the values to the strings that the Kafka protocol carries. */
-export function overridesOf(config: Injected<"configure-topic">["config"]): TopicOverrides {
-  return Object.fromEntries(
-    Object.entries(config).map(([name, value]) => [name, value === null ? null : String(value)]),
-  );
-}
-
-/** Sets or removes configs of a topic. Resolves with their previous values when the brokers have applied them. */
-export async function configureTopic(
-  admin: Admin,
-  topic: string,
-  config: TopicOverrides,
-): Promise<TopicOverrides> {
-  await admin.until(`topic ${topic}`, (snapshot) =>
-    snapshot.findPartition({ topic, partition: 0 }),
-  );
-  const [before = []] = await describeTopicConfigs(admin, [topic]);
-  const own = before.filter(({ configSource }) => configSource === DYNAMIC_TOPIC_CONFIG);
-  const configs = Object.entries(config).map(([name, value]) => ({
-    name,
-    value,
-    configOperation: value === null ? DELETE : SET,
-  }));
-  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configs }];
-  await admin.call(
-    APIS.incrementalAlterConfigs,
-    1,
-    { resources, validateOnly: false },
-    ({ responses }) => responses,
-  );
-  admin.onAccepted();
-  await admin.waitForMetadata().catch(unlessCancelled);
-  return Object.fromEntries(
-    configs.map(({ name }) => [name, own.find((each) => each.name === name)?.value ?? null]),
-  );
-}
-
-/** Returns all configs of each topic, in the order of `topics`. */
-export async function describeTopicConfigs(admin: Admin, topics: readonly string[]) {
-  const resources = topics.map((resourceName) => ({
-    resourceType: TOPIC_RESOURCE,
-    resourceName,
-    configurationKeys: null,
-  }));
-  const response = await admin.call(
-    APIS.describeConfigs,
-    1,
-    { resources },
-    ({ results }) => results,
-  );
-  return topics.map(
-    (topic) => response.results.find(({ resourceName }) => resourceName === topic)?.configs ?? [],
-  );
 }
 
 /** Gives a partition without a running leader any running replica as its leader, and resolves with that node. */

@@ -4,6 +4,7 @@ import { type ClusterFaultKind, type Injected, sentenceOf } from "../../../../fa
 import { coordinatorKeyOf } from "../../../control/api/coordinator-key.ts";
 import type { WaitOptions } from "../../../control/api/types.ts";
 import type { Admin } from "../admin/admin.ts";
+import { configureGroup, configureTopic, overridesOf } from "../admin/configs.ts";
 import { expireTransactionalId } from "../admin/expiry.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
 import { rebalanceGroup } from "../admin/rebalance.ts";
@@ -25,11 +26,16 @@ export const ADMIN_OPERATIONS = {
   },
 
   async configureTopic(supervisor, input) {
-    const change = { topic: input.topic, config: topicChanges.overridesOf(input.config) };
-    const apply = (admin: Admin) => topicChanges.configureTopic(admin, change.topic, change.config);
+    const change = { topic: input.topic, config: overridesOf(input.config) };
+    const apply = (admin: Admin) => configureTopic(admin, change.topic, change.config);
     return {
       previous: await injectByAdmin(supervisor, "configure-topic", input, apply, { change }),
     };
+  },
+
+  async configureGroup(supervisor, input) {
+    const apply = (admin: Admin) => configureGroup(admin, input.group, input.config);
+    return { previous: await supervisor.administer(input, apply) };
   },
 
   reassign(supervisor, input) {

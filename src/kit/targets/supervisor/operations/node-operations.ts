@@ -16,6 +16,7 @@ import {
   withProcesses,
 } from "../state/selectors.ts";
 import type { Snapshot } from "../state/snapshot.ts";
+import { configureGroup } from "../admin/configs.ts";
 import { checkStoredCluster } from "../admin/stored-cluster.ts";
 import type { Deadline } from "../../../../client/wait.ts";
 import type { Handlers, NodeList, Supervisor } from "../supervisor.ts";
@@ -137,7 +138,7 @@ export const NODE_OPERATIONS = {
   },
 } satisfies Partial<Handlers>;
 
-/** Waits for the nodes of a new cluster, creates its users and topics, and waits until it is healthy. */
+/** Waits for the nodes of a new cluster, creates its users and topics, configures its groups, and waits until it is healthy. */
 export async function bootstrap(
   supervisor: Supervisor,
   spec: ClusterSpec,
@@ -154,10 +155,15 @@ export async function bootstrap(
       .filter(([name]) => partitions.every(({ topic }) => topic !== name))
       .map(([name, options]) => admin.createTopic(name, options)),
   ]);
+  await Promise.all(
+    Object.entries(spec.groups ?? {}).map(([group, { config = {} }]) =>
+      configureGroup(admin, group, config),
+    ),
+  );
   await admin.until("a healthy cluster", (snapshot) => snapshot.checkStarted());
 }
 
-/** Creates again what `bootstrap` has created and wipes have removed, apart from the user's topics. */
+/** Creates again what `bootstrap` has created and wipes have removed, apart from the user's topics and group configs. */
 export async function restoreAfterWipes(supervisor: Supervisor, deadline: Deadline): Promise<void> {
   const admin = supervisor.admin(deadline);
   await supervisor.securityOperations.restore(admin);

@@ -1,5 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { duration, headers, size } from "../../../../../src/run/engine/option-table/values.ts";
+import {
+  groups,
+  duration,
+  headers,
+  size,
+} from "../../../../../src/run/engine/option-table/values.ts";
 
 describe("the options of holdfast run", () => {
   test.for<[string, number]>([
@@ -25,4 +30,15 @@ describe("the options of holdfast run", () => {
 test("--header accepts a colon or an equals sign", () => {
   expect(headers.parse("b=x:y", headers.parse("A: k=v", {}))).toEqual({ A: "k=v", b: "x:y" });
   expect(() => headers.parse("name", {})).toThrow("Expected NAME=VALUE");
+});
+
+test("--group collects the configs of each group, whose names and values may have colons", () => {
+  const first = groups.parse!("app:workers:share.auto.offset.reset=by_duration:PT1H");
+  expect(groups.parse!("app:workers:share.delivery.count.limit=3", first)).toEqual({
+    "app:workers": {
+      config: { "share.auto.offset.reset": "by_duration:PT1H", "share.delivery.count.limit": "3" },
+    },
+  });
+  for (const argument of ["workers", "workers:key", "key=value", ":key=value"])
+    expect(() => groups.parse!(argument)).toThrow("Expected NAME:KEY=VALUE.");
 });

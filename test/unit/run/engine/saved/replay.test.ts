@@ -29,6 +29,7 @@ describe("the saved options", () => {
       config: { "min.insync.replicas": 1, "holdfast.recovery.wait.ms": 0 },
       nodes: [{ config: { "holdfast.disk.page.cache": "os" } }],
       topics: { orders: { partitions: 2 } },
+      groups: { workers: { config: { "share.auto.offset.reset": "earliest" } } },
     } as const;
     expect(retargeted(saved, { target: "kafka", kafkaVersion: "3.9.1" })).toEqual({
       options: {
@@ -38,6 +39,7 @@ describe("the saved options", () => {
         config: { "min.insync.replicas": 1 },
         nodes: [{ config: {} }],
         topics: saved.topics,
+        groups: saved.groups,
       },
       warnings: [
         "These saved options do not apply to Apache Kafka 3.9.1, and were left out: profile durable, security, holdfast.recovery.wait.ms, holdfast.disk.page.cache.",
