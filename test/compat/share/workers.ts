@@ -11,8 +11,6 @@ import { until } from "../../support/until.ts";
 import { request } from "../transactions/requests.ts";
 
 const FOLDER = "test/compat/share";
-const GROUP_RESOURCE = 32;
-const SET = 0;
 
 export const LIBRARIES = ["java", "librdkafka", "franz-go"] as const;
 export type Library = (typeof LIBRARIES)[number];
@@ -66,26 +64,7 @@ export async function createQueue(
   topic: TopicOptions = {},
 ): Promise<void> {
   await cluster.createTopic(name, { partitions: 1, ...topic });
-  const resource = { resourceType: GROUP_RESOURCE, resourceName: name };
-  const configs = Object.entries({ "share.auto.offset.reset": "earliest", ...groupConfig }).map(
-    ([key, value]) => ({ name: key, value, configOperation: SET }),
-  );
-  const { responses } = await request(cluster.nodes[0]!, APIS.incrementalAlterConfigs, 1, {
-    resources: [{ configs, ...resource }],
-    validateOnly: false,
-  });
-  if (responses[0]!.errorCode !== 0)
-    throw new Error(`Failed to configure group ${name}: ${responses[0]!.errorMessage}`);
-  for (const node of cluster.nodes) {
-    await until(async () => {
-      const { results } = await request(node, APIS.describeConfigs, 4, {
-        resources: [{ configurationKeys: ["share.auto.offset.reset"], ...resource }],
-        includeSynonyms: false,
-        includeDocumentation: false,
-      });
-      return results[0]!.configs[0]?.value === "earliest";
-    }, `node ${node.id} has the config of group ${name}`);
-  }
+  await cluster.configureGroup(name, { "share.auto.offset.reset": "earliest", ...groupConfig });
 }
 
 /** Writes one batch to partition 0 with kafkajs. The keys are `key-0`, `key-1` and so on. */
