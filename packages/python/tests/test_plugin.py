@@ -35,6 +35,14 @@ def test_a_marker_adds_to_that_of_the_module(holdfast: Cluster) -> None:
     assert holdfast.call("info")["profile"] == "durable"
 
 
+@pytest.mark.holdfast(groups={"workers": {"share.auto.offset.reset": "earliest"}})
+def test_a_group_gets_its_configs(holdfast: Cluster) -> None:
+    holdfast.configure_group("workers", {"share.renew.acknowledge.enable": False})
+    expected = {"share.auto.offset.reset": "earliest", "share.renew.acknowledge.enable": "false"}
+    result = holdfast.call("configure-group", group="workers", config=dict.fromkeys(expected))
+    assert result["previous"] == expected
+
+
 def test_a_marker_alone_starts_a_cluster() -> None:
     cluster = Cluster(os.environ["KAFKA_BOOTSTRAP_SERVERS"], os.environ["HOLDFAST_CONTROL_URL"])
     assert cluster.find_node(1)["advertisedAddress"] == cluster.bootstrap_servers

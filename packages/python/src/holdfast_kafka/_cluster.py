@@ -282,6 +282,13 @@ class Cluster:
             config=None if config is None else dict(config),
         )
 
+    def configure_group(self, group: str, config: Mapping[str, ConfigValue | None]) -> None:
+        """Sets configs of a group, and waits until the brokers have them.
+
+        The group need not exist yet. The value None removes a config.
+        """
+        self.call("configure-group", group=group, config=dict(config))
+
     def read_topic(
         self, topic: str, *, encoding: Encoding | None = None, timeout_ms: int | None = None
     ) -> list[TopicRecord]:

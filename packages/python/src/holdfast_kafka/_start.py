@@ -32,6 +32,7 @@ def start_cluster(
     nodes: int | None = None,
     profile: Profile | None = None,
     topics: Mapping[str, int] | None = None,
+    groups: Mapping[str, Mapping[str, ConfigValue]] | None = None,
     config: Mapping[str, ConfigValue] | None = None,
     arguments: Sequence[str] = (),
 ) -> Iterator[Cluster]:
@@ -44,6 +45,8 @@ def start_cluster(
         profile: "kafka" (the default) for Apache Kafka's defaults, or "durable" for an fsync of
             every write and a quick failover.
         topics: The topics to create, each with its number of partitions.
+        groups: The configs of each group, such as
+            `{"workers": {"share.auto.offset.reset": "earliest"}}`.
         config: Broker configs, such as `{"min.insync.replicas": 1}`.
         arguments: Further arguments of `holdfast cluster up`, such as `["--target", "kafka"]`.
 
@@ -52,6 +55,13 @@ def start_cluster(
     """
     if topics is not None and not isinstance(topics, Mapping):
         raise TypeError('topics must map names to partition counts, as in topics={"orders": 3}.')
+    if groups is not None and not (
+        isinstance(groups, Mapping) and all(isinstance(each, Mapping) for each in groups.values())
+    ):
+        raise TypeError(
+            "groups must map ids to configs, as in "
+            'groups={"workers": {"share.auto.offset.reset": "earliest"}}.'
+        )
     if isinstance(arguments, str):
         raise TypeError('arguments must be a list, as in arguments=["--target", "kafka"].')
     command = engine_command("cluster", "up", "--temporary", "--json", *arguments)
@@ -60,6 +70,8 @@ def start_cluster(
     if profile is not None:
         command.append(f"--profile={profile}")
     command += [f"--topic={name}:{count}" for name, count in (topics or {}).items()]
+    for group, configs in (groups or {}).items():
+        command += [f"--group={group}:{key}={_config_text(each)}" for key, each in configs.items()]
     # A config may be a password, and every user of the machine can read a process's arguments.
     overrides = {key: _config_text(value) for key, value in (config or {}).items()}
 

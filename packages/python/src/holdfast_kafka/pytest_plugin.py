@@ -12,8 +12,8 @@ from ._start import start_cluster
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "holdfast(nodes, profile, topics, config, arguments): start a Holdfast cluster for the "
-        "test, with these keyword arguments of holdfast_kafka.start_cluster.",
+        "holdfast(nodes, profile, topics, groups, config, arguments): start a Holdfast cluster "
+        "for the test, with these keyword arguments of holdfast_kafka.start_cluster.",
     )
 
 

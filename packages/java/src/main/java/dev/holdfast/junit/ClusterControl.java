@@ -73,6 +73,16 @@ public interface ClusterControl {
   }
 
   /**
+   * Sets configs of a group, which need not exist yet, and waits until the brokers have them.
+   *
+   * @param group the group's id
+   * @param config group configs, such as {@code share.auto.offset.reset}
+   */
+  default void configureGroup(String group, Map<String, ?> config) {
+    call("configure-group", Map.of("group", group, "config", config));
+  }
+
+  /**
    * Reads a topic as a {@code read_committed} consumer without a group, which neither the audit nor
    * a request fault sees. It waits for each partition's leader and open transactions, so it can
    * directly follow a kill or a commit.

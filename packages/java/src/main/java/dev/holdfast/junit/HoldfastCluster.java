@@ -89,6 +89,18 @@ public final class HoldfastCluster
   }
 
   /**
+   * Sets configs of a consumer group or a share group when the cluster starts.
+   *
+   * @param group the group's id
+   * @param config group configs, such as {@code share.auto.offset.reset}
+   * @return this cluster
+   */
+  public HoldfastCluster withGroup(String group, Map<String, ?> config) {
+    config.forEach((key, value) -> withOption("--group", group + ":" + key + "=" + value));
+    return this;
+  }
+
+  /**
    * Starts the cluster unless it is running, and waits until it is healthy.
    *
    * @return this cluster

@@ -160,7 +160,22 @@ class HoldfastClusterTest {
 
   @Nested
   class WithAClusterPerTest {
-    @RegisterExtension final HoldfastCluster own = new HoldfastCluster().withNodes(1);
+    @RegisterExtension
+    final HoldfastCluster own =
+        new HoldfastCluster()
+            .withNodes(1)
+            .withGroup("workers", Map.of("share.auto.offset.reset", "earliest"));
+
+    @Test
+    void aGroupGetsItsConfigs() {
+      own.configureGroup("workers", Map.of("share.delivery.count.limit", 3));
+      Map<String, Object> config =
+          Map.of("share.auto.offset.reset", "latest", "share.delivery.count.limit", 4);
+      assertEquals(
+          Map.of("share.auto.offset.reset", "earliest", "share.delivery.count.limit", "3"),
+          own.call("configure-group", Map.of("group", "workers", "config", config))
+              .get("previous"));
+    }
 
     @RepeatedTest(2)
     void eachTestGetsAnEmptyCluster() {
