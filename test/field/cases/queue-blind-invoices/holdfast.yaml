@@ -1,0 +1,12 @@
+command: [software/bin/python, -u, worker.py]
+topic: [jobs:3]
+group:
+  workers:
+    config:
+      share.auto.offset.reset: earliest
+      share.isolation.level: read_committed
+feed: topic:jobs
+value: '{"id":{id},"customer":"acme"}'
+reset: psql -c "drop table if exists invoices; create table invoices (id bigint primary key)"
+dependency: [DATABASE_URL]
+expect: ['exec:psql -Atc "select id from invoices"']
