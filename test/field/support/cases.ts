@@ -18,6 +18,8 @@ const anyVariant = z.strictObject({
   edits: z.record(z.string(), z.record(z.string(), z.string())).default({}),
   /** Keys that replace those of holdfast.yaml. Null removes one. */
   description: z.record(z.string(), z.unknown()).default({}),
+  /** Stores that replace the `outputs` of the case's truth, for example to add a dead-letter topic. */
+  outputs: truthSources.shape.outputs.optional(),
 });
 
 const variant = z.discriminatedUnion("verdict", [
@@ -102,9 +104,10 @@ export function readYaml<T>(file: string, schema: z.ZodType<T>): T {
 function readCase(name: string): Variant[] {
   const folder = join(CASES_FOLDER, name);
   const { variants, ...common } = readYaml(join(folder, "case.yaml"), caseFile);
-  return Object.entries(variants).map(([key, each]) =>
-    Object.assign(each, common, { name: `${name}/${key}`, folder }),
-  );
+  return Object.entries(variants).map(([key, each]) => {
+    const truth = { ...common.truth, outputs: each.outputs ?? common.truth.outputs };
+    return Object.assign(each, common, { name: `${name}/${key}`, folder, truth });
+  });
 }
 
 function replaceOnce(text: string, [before, after]: readonly [string, string]): string {

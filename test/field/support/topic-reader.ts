@@ -11,7 +11,7 @@ const POLL_MS = 10;
 const SCRIPT = `timeout ${TIMEOUT_SECONDS} "$@" >out 2>err; echo $? >code.tmp; mv code.tmp code`;
 /** The brokers neither record this client's requests nor aim faults at them. */
 const CLIENT_ID = "holdfast-supervisor";
-const PRINT_COMMITS = fileURLToPath(new URL("print-commits.mjs", import.meta.url));
+const PRINT_OFFSETS = fileURLToPath(new URL("print-offsets.ts", import.meta.url));
 
 /** Starts reading the committed records of a topic with kcat. The result blocks until they are read. */
 export function startReading(bootstrapServers: string, topic: string): () => StoredRecord[] {
@@ -25,13 +25,13 @@ export function startReading(bootstrapServers: string, topic: string): () => Sto
   return () => recordsIn(finish());
 }
 
-/** Like `startReading`, for the offsets that groups have committed in a topic. */
-export function startReadingCommits(
-  bootstrapServers: string,
-  topic: string,
-): () => Observed["commits"] {
-  const finish = start([process.execPath, PRINT_COMMITS, bootstrapServers, topic, CLIENT_ID]);
-  return () => JSON.parse(finish()) as Observed["commits"];
+/** How far the consumer groups and the share groups of a topic have got. */
+export type GroupOffsets = Pick<Observed, "commits" | "shareGroups">;
+
+/** Like `startReading`, for the offsets that groups have in a topic. */
+export function startReadingOffsets(bootstrapServers: string, topic: string): () => GroupOffsets {
+  const finish = start([process.execPath, PRINT_OFFSETS, bootstrapServers, topic, CLIENT_ID]);
+  return () => JSON.parse(finish()) as GroupOffsets;
 }
 
 /**

@@ -4,7 +4,7 @@ import type { Reporter, RunPhase, RunProgress } from "../../../src/audit/report/
 import type { FindingKind, RunOptions, RunReport } from "../../../src/index.ts";
 import { holdfast } from "./library.ts";
 import { LineStore } from "./line-store.ts";
-import { startReading, startReadingCommits } from "./topic-reader.ts";
+import { type GroupOffsets, startReading, startReadingOffsets } from "./topic-reader.ts";
 import {
   type Harm,
   hasHarm,
@@ -85,7 +85,7 @@ export class TruthReporter implements Reporter {
   #lastWaitMs: number | undefined;
   #endMs: number | undefined;
   #reads: (() => StoredRecord[])[] = [];
-  #readCommits: (() => Observed["commits"]) | undefined;
+  #readOffsets: (() => GroupOffsets) | undefined;
   #stores: Omit<Observed, "faults"> | undefined;
 
   constructor(sources: TruthSources, logFile: string, onResult: (result: CheckedRun) => void) {
@@ -134,7 +134,7 @@ export class TruthReporter implements Reporter {
       const { inputs, outputs } = this.#sources;
       this.#reads = [inputs, ...outputs].map((store) => this.#startReading(store));
       if (inputs.startsWith("topic:"))
-        this.#readCommits = startReadingCommits(
+        this.#readOffsets = startReadingOffsets(
           this.#bootstrapServers,
           inputs.slice("topic:".length),
         );
@@ -175,8 +175,8 @@ export class TruthReporter implements Reporter {
       const endMs = this.#endMs ?? Date.now();
       const firstStepMs = this.#firstStepMs ?? endMs;
       const lastWaitMs = this.#lastWaitMs ?? endMs;
-      const commits = this.#readCommits?.() ?? [];
-      this.#stores = { inputs, outputs, commits, firstStepMs, lastWaitMs, endMs };
+      const offsets = this.#readOffsets?.() ?? { commits: [], shareGroups: [] };
+      this.#stores = { inputs, outputs, ...offsets, firstStepMs, lastWaitMs, endMs };
     } catch (error) {
       this.#log(`The truth is unknown. ${String(error)}`);
     }

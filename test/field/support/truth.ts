@@ -1,4 +1,4 @@
-// What really happened in a run, from the application's own inputs, outputs and committed offsets. Of the run, it knows
+// What really happened in a run, from the application's own inputs and outputs, and its groups' offsets. Of the run, it knows
 // only when its phases and its last wait began, and when faults were in force.
 import * as z from "zod";
 
@@ -84,6 +84,8 @@ export interface Observed {
   readonly outputs: readonly (readonly StoredRecord[])[];
   /** For each group that has committed an offset of the input topic, its offsets by partition. */
   readonly commits: readonly Readonly<Record<number, number>>[];
+  /** For each share group that has a start offset in the input topic, its progress by partition. */
+  readonly shareGroups: readonly Readonly<Record<number, ShareProgress>>[];
   /** When the run turned to its first step, in ms since the epoch. */
   readonly firstStepMs: number;
   /** When the run began its last wait, or up to half a second earlier. */
@@ -92,6 +94,14 @@ export interface Observed {
   readonly endMs: number;
   /** The faults of the run, oldest first. */
   readonly faults: readonly Obstacle[];
+}
+
+/** The progress of a share group in one partition, from DescribeShareGroupOffsets. */
+interface ShareProgress {
+  /** The group has finished each record below this offset: it was accepted, rejected, or reached the delivery count limit. */
+  readonly startOffset: number;
+  /** The number of offsets from `startOffset` on that the group has not finished. Null if the broker does not know it. */
+  readonly lag: number | null;
 }
 
 /** A time in which the application need not make progress. One without an end was still in force when the run ended. */
@@ -141,19 +151,19 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   // The ids of a feed grow, and a query returns its rows in any order.
   const hasArrival = ({ partition, id }: StoredId, side: "before" | "after"): boolean =>
     byPartition.get(partition)?.some((each) => each.id < id === (side === "before")) === true;
+  const absent = [...accepted.values()].filter(({ id }) => !arrived.has(id));
   const blocks = blocksOf(inputs, arrived);
   const longBlocks = blocks.filter((each) => (each.endMs ?? endMs) - each.startMs >= STALL_MS);
   const isBlockedAtEnd = longBlocks.some(
-    (each) => each.endMs === null && isUnread(each.record, observed),
+    (each) => each.endMs === null && isUnread(each.record, absent, observed),
   );
   const absenceOf = (input: StoredId): Absence => {
     const isLate = input.timeMs >= lastWaitMs;
     if (mayStartAtEnd && input.timeMs < firstStepMs && !hasArrival(input, "before"))
       return "beforeStart";
-    if ((isLate || isBlockedAtEnd) && isUnread(input, observed)) return "pending";
+    if ((isLate || isBlockedAtEnd) && isUnread(input, absent, observed)) return "pending";
     return isLate && !hasArrival(input, "after") ? "unchecked" : "missing";
   };
-  const absent = [...accepted.values()].filter(({ id }) => !arrived.has(id));
   const absences = Map.groupBy(absent, absenceOf);
   const count = (absence: Absence): number => absences.get(absence)?.length ?? 0;
 
@@ -197,9 +207,23 @@ function startsOf({ inputs, firstStepMs, faults }: Observed): Obstacle[] {
   return [{ startMs: firstMs, endMs: firstStepMs }, ...restarts];
 }
 
-/** Whether a group commits the record's topic, and would read the record after a restart. */
-function isUnread({ partition, offset }: StoredRecord, { commits }: Observed): boolean {
-  return offset !== undefined && commits.some((group) => (group[partition] ?? 0) <= offset);
+/**
+ * Whether a group reads the record's topic, and would read the record after a restart. A share group finishes records in any
+ * order, and its lag tells only how many are left. So the lag excuses that many of the `absent` inputs, the newest first.
+ */
+function isUnread(
+  { partition, offset }: StoredRecord,
+  absent: readonly StoredRecord[],
+  { commits, shareGroups }: Observed,
+): boolean {
+  if (offset === undefined) return false;
+  if (commits.some((group) => (group[partition] ?? 0) <= offset)) return true;
+  return shareGroups.some((group) => {
+    const { startOffset = 0, lag = null } = group[partition] ?? {};
+    if (offset < startOffset) return false;
+    const newer = absent.filter((each) => each.partition === partition && each.offset! > offset);
+    return lag === null || newer.length < lag;
+  });
 }
 
 /** Returns, for each invalid input, the time until a later input of its partition arrived. It may hold up all partitions. */

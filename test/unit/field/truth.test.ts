@@ -24,7 +24,14 @@ function logOf(...parts: StoredRecord[][]): StoredRecord[] {
 }
 
 /** The first step is at 0 s, the last wait at 20 s, and the end at 30 s. */
-const RUN = { commits: [], firstStepMs: 0, lastWaitMs: 20_000, endMs: 30_000, faults: [] };
+const RUN = {
+  commits: [],
+  shareGroups: [],
+  firstStepMs: 0,
+  lastWaitMs: 20_000,
+  endMs: 30_000,
+  faults: [],
+};
 
 function truth(
   inputs: StoredRecord[],
@@ -106,6 +113,20 @@ describe("the truth about a feed", () => {
   ] as const)("counts the input of the last wait that %s", ([, output, commits, counts]) => {
     const inputs = logOf(at(0, FIRST), at(20_000, SECOND, THIRD));
     expect(truth(inputs, at(21_000, output), {}, commits)).toMatchObject(counts);
+  });
+
+  test.for([
+    ["has not finished it", { 0: { startOffset: 1, lag: 2 } }, { pending: 2, missing: 0 }],
+    ["starts behind it", { 0: { startOffset: 2, lag: 2 } }, { pending: 1, missing: 1 }],
+    ["has finished a part of it", { 0: { startOffset: 0, lag: 1 } }, { pending: 1, missing: 1 }],
+    ["has no lag", { 0: { startOffset: 0, lag: 0 } }, { pending: 0, missing: 2 }],
+    ["has an unknown lag", { 0: { startOffset: 1, lag: null } }, { pending: 2, missing: 0 }],
+    ["has not begun its partition", { 1: { startOffset: 9, lag: 0 } }, { pending: 2, missing: 0 }],
+  ] as const)("counts the input of the last wait if a share group %s", ([, group, counts]) => {
+    const fourth = "10000000000004";
+    const inputs = logOf(at(0, FIRST), at(20_000, SECOND, THIRD, fourth));
+    const observed = { ...RUN, inputs, outputs: [at(21_000, FIRST, fourth)], shareGroups: [group] };
+    expect(truthOf({ inputs: "topic:in", outputs: ["topic:out"] }, observed)).toMatchObject(counts);
   });
 
   test("requires the input from before the last wait, even if it is not committed", () => {
