@@ -49,7 +49,7 @@ const SECTIONS: readonly (readonly [title: string, pattern: RegExp, text: string
   [
     "Share groups",
     /share/,
-    "Each broker reports on its own sessions, and on the partitions that it leads.",
+    "Each broker reports on its own sessions, on the partitions that it leads, and on the groups that it coordinates.",
   ],
   ["Transactions", /transaction|txn/, "Each broker reports on its own coordinator and writes."],
   [

@@ -22,6 +22,7 @@ import type { Labels, MetricsText } from "./text.ts";
 import { topicMetrics } from "./topics.ts";
 import type { ClientQuotas } from "../quota/client-quotas.ts";
 import { quotaMetrics } from "./quotas.ts";
+import { shareLagMetrics, type ShareLagParts } from "./share-lag.ts";
 import { shareMetrics, type ShareMetricsSource } from "./shares.ts";
 import { transactionMetrics } from "./transactions.ts";
 import { authenticationMetrics } from "./authentication.ts";
@@ -36,14 +37,14 @@ export type NodeMetricsParts = DiskMetricsParts & MetadataMetricsParts & QuorumM
 export interface BrokerMetricsParts extends ReplicaMetricsParts {
   readonly clock: Clock;
   readonly node: NodeMetricsParts;
-  readonly groups: ConsumerGroupMetricsParts["groups"];
+  readonly groups: ConsumerGroupMetricsParts["groups"] & ShareLagParts["groups"];
   readonly peers: ConsumerGroupMetricsParts["peers"];
   readonly dispatcher: Dispatcher;
   readonly fetchSessions: FetchSessions;
   readonly quotas: ClientQuotas;
   readonly listeners: Listeners;
   readonly transactions: Pick<TransactionCoordinator, "stats">;
-  readonly shares: ShareMetricsSource;
+  readonly shares: ShareMetricsSource & ShareLagParts["shares"];
   readonly verifications: Readonly<VerificationStats>;
   /** The durations of the fsyncs of all partitions' logs. */
   readonly flushTimes: TimeHistogram;
@@ -98,7 +99,7 @@ export class BrokerMetrics {
    * not stall requests.
    */
   async write(text: MetricsText): Promise<void> {
-    const { clock, node, replicas, groups, peers } = this.#parts;
+    const { clock, node, replicas, groups, peers, shares } = this.#parts;
     const { nodeId, metadata } = node;
     const slice = new TimeSlice(clock);
     await this.#traffic(text, slice);
@@ -113,7 +114,12 @@ export class BrokerMetrics {
     authenticationMetrics(text, this.#parts.listeners.sasl);
     transactionMetrics(text, this.#parts.transactions.stats());
     writeVerifications(text, this.#parts.verifications);
-    shareMetrics(text, this.#parts.shares);
+    shareMetrics(text, shares);
+    await shareLagMetrics(
+      text,
+      { nodeId, metadata, replicas, groups, peers, clock, shares },
+      slice,
+    );
   }
 
   async #traffic(text: MetricsText, slice: TimeSlice): Promise<void> {

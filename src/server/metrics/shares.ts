@@ -1,9 +1,10 @@
+import { MAX_COUNTED_GROUPS } from "../share/delivery/dropped-records.ts";
 import type { SharePartitionManager } from "../share/delivery/manager.ts";
 import type { MetricsText } from "./text.ts";
 
 export type ShareMetricsSource = Pick<
   SharePartitionManager,
-  "sessions" | "counters" | "partitions"
+  "sessions" | "counters" | "droppedRecords" | "partitions"
 >;
 
 /** Kafka's label for each type of acknowledgement. It does not count gaps. */
@@ -58,4 +59,14 @@ export function shareMetrics(text: MetricsText, shares: ShareMetricsSource): voi
   );
   text.sample(letters, counters.deadLettered, { outcome: "written" });
   text.sample(letters, counters.dropped, { outcome: "dropped" });
+  const dropped = "holdfast_share_dropped_records_total";
+  text.family(
+    dropped,
+    "counter",
+    `Number of records that a group has given up without a written dead letter. The cause is delivery-limit or rejected. Groups after the first ${MAX_COUNTED_GROUPS} are counted together, under the empty group id.`,
+  );
+  for (const [group, counts] of shares.droppedRecords.byGroup) {
+    for (const [cause, count] of Object.entries(counts))
+      text.sample(dropped, count, { group, cause });
+  }
 }

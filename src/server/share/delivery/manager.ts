@@ -8,8 +8,9 @@ import { type ShareGroupConfig, shareGroupConfigOf } from "../../config/share-gr
 import { switchesOf } from "../../config/switches.ts";
 import { groupOverrides, type MetadataImage } from "../../metadata/image.ts";
 import { shareVersionOf } from "../../metadata/image-queries.ts";
-import type { SharePartitionKey } from "../contract.ts";
+import type { SharePartitionKey, ShareStateSummary } from "../contract.ts";
 import { coordinatorKeyOf } from "../state/partitioning.ts";
+import { DroppedRecords } from "./dropped-records.ts";
 import { type SessionRequest, type ShareSession, ShareSessions } from "./sessions.ts";
 import { ShareFetch, type ShareFetchOptions } from "./share-fetch.ts";
 import {
@@ -49,6 +50,7 @@ export class SharePartitionManager {
     deadLettered: 0,
     dropped: 0,
   };
+  readonly droppedRecords = new DroppedRecords();
   readonly #dependencies: Omit<ShareManagerDependencies, "logger"> & SharePartitionDependencies;
   readonly #config: BrokerValues;
   /** By `coordinatorKeyOf`. A closed share partition stays until its writes have ended. */
@@ -64,6 +66,7 @@ export class SharePartitionManager {
       ...dependencies,
       logger: new RateLimitedLogger(dependencies),
       counters: this.counters,
+      droppedRecords: this.droppedRecords,
       configOf: (groupId) => this.configOf(groupId),
       isClosed: () => this.#isClosed,
       storesShareStartOffsetLazily: switchesOf(config).storesShareStartOffsetLazily,
@@ -77,6 +80,11 @@ export class SharePartitionManager {
   /** The share partitions that are in use. */
   get partitions(): SharePartition[] {
     return [...this.#partitions.values()].filter(({ failure }) => failure === null);
+  }
+
+  /** Reads the stored state of any share partition, for the metric of its lag. Rejects with KafkaError. */
+  readSummary(key: SharePartitionKey): Promise<ShareStateSummary> {
+    return this.#dependencies.persister.readSummary(key);
   }
 
   configOf(groupId: string): ShareGroupConfig {

@@ -18,6 +18,7 @@ import type { Acknowledgement, AcknowledgeType } from "../partition/acknowledgem
 import type { AcquiredRecords, AcquisitionLimits } from "../partition/acquisition.ts";
 import { type Change, type DeliveryRules, SharePartitionCore } from "../partition/core.ts";
 import { type Lock, type Offsets, sizeOf } from "../partition/ranges.ts";
+import type { DroppedRecords } from "./dropped-records.ts";
 import { readEndOf, readOffsets, resetOffsetOf } from "./log-reads.ts";
 
 /** The numbers of offsets that were acknowledged, lost their locks, and did or did not reach a dead-letter topic. */
@@ -34,6 +35,7 @@ export interface SharePartitionDependencies {
   readonly persister: SharePersister;
   readonly writeDeadLetters: WriteDeadLetters;
   readonly counters: ShareCounters;
+  readonly droppedRecords: DroppedRecords;
   /** Returns a group's current configs. Without `share.version` 2, it has no dead-letter topic. */
   readonly configOf: (groupId: string) => ShareGroupConfig;
   /** Whether the broker is shutting down. */
@@ -313,6 +315,11 @@ export class SharePartition implements PartitionWatcher {
       this.close(failure);
       return failure;
     }
+    for (const { range, cause, isDropped, isPending } of change.outcomes) {
+      // A failed write undoes an acknowledgement, but not the expiry of a lock.
+      if (isDropped && (failure === null || !isPending))
+        this.#dependencies.droppedRecords.add(this.key.groupId, cause, sizeOf(range));
+    }
     for (const letters of allLetters) void this.#track(this.#archive(core, letters));
     this.#scheduleExpiry();
     this.#wake();
@@ -334,7 +341,7 @@ export class SharePartition implements PartitionWatcher {
 
   /** Writes the dead letters, then archives the records. Like Kafka, it archives them if the write fails. */
   async #archive(core: SharePartitionCore, letters: DeadLetters): Promise<void> {
-    const { writeDeadLetters, logger, isClosed, counters } = this.#dependencies;
+    const { writeDeadLetters, logger, isClosed, counters, droppedRecords } = this.#dependencies;
     try {
       await writeDeadLetters(this.key, letters);
       counters.deadLettered += sizeOf(letters);
@@ -343,6 +350,7 @@ export class SharePartition implements PartitionWatcher {
       // The records are stored as archiving, so the next leader writes them.
       if (!this.replica.isServing || isClosed()) return;
       counters.dropped += sizeOf(letters);
+      droppedRecords.add(this.key.groupId, letters.cause, sizeOf(letters));
       logger.warn(
         { ...this.key, ...letters, error },
         "Dropping records of a share group, because they could not be written to its dead-letter topic",

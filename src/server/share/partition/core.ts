@@ -47,6 +47,8 @@ interface Outcome {
   /** Whether the change waits for its write, and is undone if that fails. */
   readonly isPending: boolean;
   readonly cause: DeadLetters["cause"];
+  /** Whether the change gives the records up, in a group that has no dead-letter topic. */
+  readonly isDropped: boolean;
 }
 
 /**
@@ -144,14 +146,17 @@ export class SharePartitionCore {
   expire(nowMs: number, rules: DeliveryRules): Change {
     const expired = this.#acquired(({ expiresMs }) => expiresMs <= nowMs);
     return this.#changeOf(
-      expired.map((range) => applyNow(range, storedAfter("release", range, rules))),
+      expired.map((range) => {
+        const stored = storedAfter("release", range, rules);
+        return applyNow(range, stored, stored === "archived");
+      }),
     );
   }
 
   /** Completes the records that were written to the dead-letter topic, or could not be. */
   archive(letters: DeadLetters): Change {
     const ranges = this.#ranges.overlapping(letters);
-    return this.#changeOf(ranges.map((range) => applyNow(range, "archived")));
+    return this.#changeOf(ranges.map((range) => applyNow(range, "archived", false)));
   }
 
   /** Finishes a change, and returns the dead letters that the caller must now write and `archive`. */
@@ -199,12 +204,13 @@ function settle(range: Range, type: FinalType, rules: DeliveryRules): Outcome {
   const stored = storedAfter(type, range, rules);
   setState(range, { kind: "settling", lock: state.lock, outcome: stored });
   const cause = type === "reject" ? "rejected" : "delivery-limit";
-  return { range, stored, isPending: true, cause };
+  const isDropped = stored === "archived" && type !== "gap";
+  return { range, stored, isPending: true, cause, isDropped };
 }
 
-function applyNow(range: Range, stored: StoredState): Outcome {
+function applyNow(range: Range, stored: StoredState, isDropped: boolean): Outcome {
   setState(range, { kind: stored });
-  return { range, stored, isPending: false, cause: "delivery-limit" };
+  return { range, stored, isPending: false, cause: "delivery-limit", isDropped };
 }
 
 function storedAfter(type: FinalType, { deliveryCount }: Range, rules: DeliveryRules): StoredState {

@@ -30,6 +30,7 @@ async function start({ broker = {}, group = { "share.auto.offset.reset": "earlie
     writes: [] as ShareState[],
     letters: [] as DeadLetters[],
     respond: () => Promise.resolve(),
+    respondToLetters: () => Promise.resolve(),
   };
   const image = {
     features: new Map([["share.version", 2]]),
@@ -64,7 +65,7 @@ async function start({ broker = {}, group = { "share.auto.offset.reset": "earlie
       },
       writeDeadLetters(_key, letters) {
         coordinator.letters.push(letters);
-        return Promise.resolve();
+        return coordinator.respondToLetters();
       },
     },
     resolveConfigWithoutFile(settings).config,
@@ -381,5 +382,59 @@ describe("a session", () => {
     expect(await stateOf(fetched)).toBe("pending");
     await clock.advance(500);
     expect(await fetched).toBe("SHARE_SESSION_LIMIT_REACHED");
+  });
+});
+
+describe("the count of a group's dropped records", () => {
+  const DEAD_LETTERS = { "errors.deadletterqueue.topic.name": "dlq.t" };
+  const fail = (name: "NOT_COORDINATOR" | "FENCED_LEADER_EPOCH") => () =>
+    Promise.reject(new KafkaError(name));
+
+  /** Gives a member the offsets 0 to 5 for their last delivery. */
+  async function atLastDelivery(config = {}) {
+    const group = { "share.auto.offset.reset": "earliest", "share.delivery.count.limit": "2" };
+    const world = await start({ group: { ...group, ...config } });
+    world.produce(batch(6));
+    const a = world.member("a");
+    await a.fetch();
+    await a.acknowledge([[0, 5, RELEASE]]);
+    expect(await a.fetch()).toBe("0-5#2");
+    const counts = () => settle().then(() => world.shares.droppedRecords.byGroup.get("g"));
+    expect(await counts()).toBeUndefined();
+    return { ...world, a, counts };
+  }
+
+  test.each([
+    ["no dead-letter topic", {}, true, { "delivery-limit": 3, rejected: 1 }],
+    ["dead letters that fail", DEAD_LETTERS, false, { "delivery-limit": 3, rejected: 1 }],
+    ["written dead letters", DEAD_LETTERS, true, undefined],
+  ])("with %s", async (_case, config, canWrite, expected) => {
+    const { a, clock, coordinator, counts } = await atLastDelivery(config);
+    if (!canWrite) coordinator.respondToLetters = fail("NOT_COORDINATOR");
+    expect(await a.acknowledge([[0, 4, ACCEPT, GAP, REJECT, RELEASE, RELEASE]])).toBe("");
+    await clock.advance(LOCK_MS);
+    expect(await counts()).toEqual(expected);
+  });
+
+  test("includes the records of a member that disconnects", async () => {
+    const { a, counts } = await atLastDelivery();
+    a.context.close();
+    expect(await counts()).toEqual({ "delivery-limit": 6, rejected: 0 });
+  });
+
+  test("includes an expiry that was not stored, but no such release", async () => {
+    const { a, clock, coordinator, counts } = await atLastDelivery();
+    coordinator.respond = fail("NOT_COORDINATOR");
+    await a.acknowledge([[0, 5, RELEASE]]);
+    expect(await counts()).toBeUndefined();
+    await clock.advance(LOCK_MS);
+    expect(await counts()).toEqual({ "delivery-limit": 6, rejected: 0 });
+  });
+
+  test("leaves out an expiry on a fenced leader, whose successor delivers the records", async () => {
+    const { clock, coordinator, counts } = await atLastDelivery();
+    coordinator.respond = fail("FENCED_LEADER_EPOCH");
+    await clock.advance(LOCK_MS);
+    expect(await counts()).toBeUndefined();
   });
 });
