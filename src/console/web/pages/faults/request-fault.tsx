@@ -26,6 +26,9 @@ const COMMON_APIS = [
   "JoinGroup",
   "ConsumerGroupHeartbeat",
   "EndTxn",
+  "ShareFetch",
+  "ShareAcknowledge",
+  "ShareGroupHeartbeat",
 ];
 const COMMON_ERRORS = [
   "NOT_LEADER_OR_FOLLOWER",
