@@ -60,7 +60,7 @@ export interface ConsoleOperations {
       readonly problem?: PartitionProblem | "any" | undefined;
     },
   ): Promise<Sampled<Page<Rated<PartitionSummary>>>>;
-  /** Sorted by group id. With `topic`, only the groups that have committed an offset for it. */
+  /** Sorted by group id. With `topic`, only the groups that have committed an offset for it, and the share groups that read it. */
   groups(
     input: PageQuery & Search & { readonly topic?: string | undefined },
   ): Promise<Sampled<Page<Rated<GroupSummary>>>>;

@@ -201,12 +201,20 @@ export interface ReplicaLog {
 
 export type { ReplicaOffsets };
 
-/** A group in a list. */
+/** The numbers of records that a share group has given up without a written dead letter, since each broker's start. */
+export interface DroppedCounts {
+  /** The records that have reached the delivery limit. */
+  readonly atLimit: number;
+  /** The records that a member has rejected. */
+  readonly rejected: number;
+}
+
+/** A group in a list. For a share group, the start offsets take the place of the committed offsets. */
 export interface GroupSummary {
   readonly groupId: string;
   /** Kafka's name of the state, such as "Stable", "PreparingRebalance" or "Empty". */
   readonly state: string;
-  /** The group protocol: "classic", "consumer" (KIP-848), or another that the broker reports. */
+  /** The group protocol: "classic", "consumer" (KIP-848), "share" (KIP-932), or another that the broker reports. */
   readonly type: string;
   readonly coordinator: number;
   readonly memberCount: number;
@@ -218,6 +226,8 @@ export interface GroupSummary {
   readonly isLagComplete: boolean;
   /** The number of partitions whose committed offset is beyond the high watermark, as after a loss of records. */
   readonly beyondEndCount: number;
+  /** Present for a share group. Null unless every broker of a Holdfast test cluster has reported its counts. */
+  readonly dropped?: DroppedCounts | null;
 }
 
 /** A group with its members. */
@@ -229,12 +239,15 @@ export interface GroupDetails extends GroupSummary, Membership {
 export interface PartitionLag {
   readonly topic: string;
   readonly partition: number;
-  /** Null if the group has not committed an offset. */
+  /** The committed offset, or a share group's start offset. Null if the group has none. */
   readonly committedOffset: number | null;
   readonly highWatermark: number | null;
-  /** The high watermark minus the committed offset. Null if either is unknown, or the commit is beyond the high watermark. */
+  /**
+   * The high watermark minus the committed offset. Null if either is unknown, or the commit is beyond the high watermark.
+   * A share group's coordinator reports the lag, which leaves out the finished records above the start offset.
+   */
   readonly lag: number | null;
-  /** The member to which the partition is assigned, if any. */
+  /** The member to which the partition is assigned, if any. In a share group, it is one of possibly several. */
   readonly memberId: string | null;
   readonly clientId: string | null;
 }

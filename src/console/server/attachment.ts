@@ -62,7 +62,7 @@ export class Attachment {
         isPoweredOff,
       }),
     };
-    this.reader = new ClusterReader(clock, this.#clients.read);
+    this.reader = new ClusterReader(clock, this.#clients.read, supervisor);
     this.monitor = new Monitor({
       clock,
       read: () => this.reader.read(),

@@ -121,7 +121,7 @@ function groupViewsOf(cluster: Attachment) {
     groups: async ({ search, topic, ...query }) => {
       const now = await cluster.assess();
       const listed = [...now.sample.groups.values()]
-        .filter(({ group }) => topic === undefined || group.committedOffsets.has(topic))
+        .filter((group) => topic === undefined || readsTopic(group, topic))
         .filter(({ group }) => contains(group.groupId, search))
         .map((group) => groupSummaryOf(group, now));
       return sampled(cluster, pageOf(listed, query, now.hasAllGroups));
@@ -142,7 +142,8 @@ function groupViewsOf(cluster: Attachment) {
       const found = await findGroup(id);
       const now = await cluster.assess();
       const lags = partitionLagsOf(found.group, now.sample.topics);
-      return sampled(cluster, pageOf(lags, query, groupSummaryOf(found, now).isCurrent));
+      const isComplete = groupSummaryOf(found, now).isCurrent && found.group.shareOffsets !== null;
+      return sampled(cluster, pageOf(lags, query, isComplete));
     },
   } satisfies Partial<ConsoleOperations>;
 }
@@ -178,6 +179,12 @@ function overviewOf({ monitor }: Attachment, now: Assessment): Overview {
 
 function groupSummaryOf({ summary }: SampledGroup, { confirms }: Assessment): Rated<GroupSummary> {
   return { ...summary, isCurrent: summary.isCurrent && confirms(summary.coordinator) };
+}
+
+function readsTopic({ group, summary }: SampledGroup, topic: string): boolean {
+  return group.type === "share"
+    ? summary.topics.includes(topic)
+    : group.committedOffsets.has(topic);
 }
 
 async function offlineReasonOf(

@@ -5,36 +5,48 @@ import type {
   PartitionSummary,
   Rated,
 } from "../../api/types.ts";
-import type { Group } from "../../../client/groups.ts";
-import type { Reading } from "./reader.ts";
+import { droppedOf } from "./dropped.ts";
+import type { GroupReading, Reading } from "./reader.ts";
 
 /** A group with its lag. */
 export interface SampledGroup {
-  readonly group: Group;
+  readonly group: GroupReading;
   readonly summary: Rated<GroupSummary>;
 }
 
 type Topics = ReadonlyMap<string, { readonly partitions: readonly PartitionSummary[] }>;
 
+/** A group's committed offsets or start offsets, by topic and partition. Only a start offset comes with a lag. */
+type Positions = ReadonlyMap<string, ReadonlyMap<number, Position>>;
+
+interface Position {
+  readonly offset: number;
+  readonly lag?: number | null;
+}
+
 export function sampleGroup(
-  group: Group,
+  group: GroupReading,
   topics: Topics,
   reading: Reading,
   isCurrent: boolean,
 ): SampledGroup {
-  const { groupId, state, type, coordinator, members, committedOffsets } = group;
-  const names = topicsOf(group);
+  const { groupId, state, type, coordinator, members, shareOffsets } = group;
+  const positions = positionsOf(group);
+  const names = topicsOf(group, positions);
   let lag: number | null = null;
-  let isLagComplete = true;
+  let isLagComplete = shareOffsets !== null;
   let beyondEndCount = 0;
   for (const each of names.flatMap((topic) => topics.get(topic)?.partitions ?? [])) {
     const { topic, partition, logStartOffset, highWatermark } = each;
-    const committedOffset = committedOffsets.get(topic)?.get(partition) ?? null;
-    const partitionLag = lagOf(highWatermark, committedOffset);
+    const position = positions.get(topic)?.get(partition);
+    const partitionLag = lagOf(highWatermark, position);
     if (partitionLag !== null) lag = (lag ?? 0) + partitionLag;
     if (!isReported(each, reading)) isLagComplete = false;
-    else if (committedOffset === null) isLagComplete &&= highWatermark === logStartOffset;
-    else if (partitionLag === null) beyondEndCount += 1;
+    else if (position === undefined) isLagComplete &&= highWatermark === logStartOffset;
+    else if (partitionLag === null) {
+      isLagComplete = false;
+      if (position.offset > (highWatermark ?? Infinity)) beyondEndCount += 1;
+    }
   }
   const summary = {
     groupId,
@@ -44,15 +56,17 @@ export function sampleGroup(
     memberCount: members.length,
     topics: names,
     lag,
-    isLagComplete: isLagComplete && beyondEndCount === 0,
+    isLagComplete,
     beyondEndCount,
     isCurrent,
+    ...(type === "share" && { dropped: droppedOf(groupId, reading.drops) }),
   };
   return { group, summary };
 }
 
 /** Returns all partitions of the topics that a group has committed or is assigned, sorted by topic and index. */
-export function partitionLagsOf(group: Group, topics: Topics): PartitionLag[] {
+export function partitionLagsOf(group: GroupReading, topics: Topics): PartitionLag[] {
+  const positions = positionsOf(group);
   const owners = new Map<string, Map<number, GroupMember>>();
   for (const member of group.members) {
     for (const { topic, partitions } of member.assignment) {
@@ -61,17 +75,17 @@ export function partitionLagsOf(group: Group, topics: Topics): PartitionLag[] {
       owners.set(topic, byPartition);
     }
   }
-  return topicsOf(group).flatMap((topic) => {
-    const offsets = group.committedOffsets.get(topic) ?? new Map<number, number>();
+  return topicsOf(group, positions).flatMap((topic) => {
+    const offsets = positions.get(topic) ?? new Map<number, Position>();
     const members = owners.get(topic) ?? new Map<number, GroupMember>();
     const all = topics.get(topic)?.partitions ?? [];
     return [...new Set([...all.keys(), ...offsets.keys(), ...members.keys()])]
       .sort((a, b) => a - b)
       .map((partition) => {
-        const committedOffset = offsets.get(partition) ?? null;
+        const committedOffset = offsets.get(partition)?.offset ?? null;
         const highWatermark = all[partition]?.highWatermark ?? null;
         const { memberId = null, clientId = null } = members.get(partition) ?? {};
-        const lag = lagOf(highWatermark, committedOffset);
+        const lag = lagOf(highWatermark, offsets.get(partition));
         return { topic, partition, committedOffset, highWatermark, lag, memberId, clientId };
       });
   });
@@ -83,12 +97,25 @@ function isReported({ topic, partition, leader }: PartitionSummary, { brokers }:
   return broker?.offsets?.highWatermark.get(topic)?.has(partition) === true && !broker.isLate;
 }
 
-function topicsOf({ committedOffsets, members }: Group): string[] {
-  const assigned = members.flatMap(({ assignment }) => assignment.map(({ topic }) => topic));
-  return [...new Set([...committedOffsets.keys(), ...assigned])].sort();
+function positionsOf({ committedOffsets, shareOffsets }: GroupReading): Positions {
+  const positions = new Map<string, Map<number, Position>>();
+  const ofTopic = (topic: string) => positions.getOrInsertComputed(topic, () => new Map());
+  for (const [topic, offsets] of committedOffsets) {
+    const partitions = ofTopic(topic);
+    for (const [partition, offset] of offsets) partitions.set(partition, { offset });
+  }
+  for (const { topic, partition, startOffset, lag } of shareOffsets ?? [])
+    ofTopic(topic).set(partition, { offset: startOffset, lag });
+  return positions;
 }
 
-function lagOf(highWatermark: number | null, committedOffset: number | null): number | null {
-  if (highWatermark === null || committedOffset === null) return null;
-  return committedOffset > highWatermark ? null : highWatermark - committedOffset;
+function topicsOf({ members }: GroupReading, positions: Positions): string[] {
+  const assigned = members.flatMap(({ assignment }) => assignment.map(({ topic }) => topic));
+  return [...new Set([...positions.keys(), ...assigned])].sort();
+}
+
+function lagOf(highWatermark: number | null, position: Position | undefined): number | null {
+  if (position?.lag !== undefined) return position.lag;
+  if (highWatermark === null || position === undefined) return null;
+  return position.offset > highWatermark ? null : highWatermark - position.offset;
 }

@@ -5,7 +5,7 @@ import type { GroupSummary, Rated } from "../../api/types.ts";
 import { useList } from "../data/use-list.ts";
 import { formatNumber, UNKNOWN } from "../text/format.ts";
 import { linkTo } from "../text/links.ts";
-import { GroupState, Lag } from "./status.tsx";
+import { Dropped, DroppedNote, GroupState, Lag } from "./status.tsx";
 import { type Column, ListTable } from "./table.tsx";
 
 const COLUMNS: readonly Column<Rated<GroupSummary>>[] = [
@@ -32,16 +32,26 @@ const COLUMNS: readonly Column<Rated<GroupSummary>>[] = [
   { title: "Lag", layout: "number", cell: (group) => <Lag {...group} /> },
 ];
 
+const DROPPED_COLUMN: Column<Rated<GroupSummary>> = {
+  title: "Dropped",
+  layout: "number",
+  cell: (group) => (group.type === "share" ? <Dropped of={group} cause="atLimit" /> : UNKNOWN),
+};
+
 /** The live list of the groups that match `filter`. */
 export function GroupTable({ filter, empty }: { filter: ConsoleInput<"groups">; empty: string }) {
   const list = useList("groups", filter);
+  const hasShareGroup = list.data?.items.some(({ type }) => type === "share") === true;
   return (
-    <ListTable
-      label="Groups"
-      list={list}
-      columns={COLUMNS}
-      keyOf={({ groupId }) => groupId}
-      empty={empty}
-    />
+    <>
+      <ListTable
+        label="Groups"
+        list={list}
+        columns={hasShareGroup ? [...COLUMNS, DROPPED_COLUMN] : COLUMNS}
+        keyOf={({ groupId }) => groupId}
+        empty={empty}
+      />
+      {hasShareGroup && <DroppedNote />}
+    </>
   );
 }

@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import type { NodeState } from "../../../kit/control/api/types.ts";
 import { roleOf } from "../../api/replica-role.ts";
 import type {
+  DroppedCounts,
   GroupSummary,
   NodeSummary,
   PartitionProblem,
@@ -101,6 +102,23 @@ export function Lag(group: Rated<GroupSummary>) {
       {formatNumber(group.lag)}{" "}
       <Badge tone={willSkip ? "error" : "warning"}>{willSkip ? "Will skip records" : doubt}</Badge>
     </>
+  );
+}
+
+/** One of a share group's numbers of dropped records, or "Unknown" unless it is current. */
+export function Dropped({ of, cause }: { of: Rated<GroupSummary>; cause: keyof DroppedCounts }) {
+  const count = useIsCurrent(of) ? of.dropped?.[cause] : undefined;
+  return count === undefined ? <Badge>Unknown</Badge> : <>{formatNumber(count)}</>;
+}
+
+/** What the numbers of dropped records cover, for the pages that show them. */
+export function DroppedNote() {
+  return (
+    <p class="muted small">
+      A share group drops a record that reaches the delivery limit without a written dead letter.
+      Each node counts since its own start, so a restart lowers the count. It is unknown while a
+      broker cannot be read, on Apache Kafka, and outside a test cluster.
+    </p>
   );
 }
 

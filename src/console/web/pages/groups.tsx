@@ -5,7 +5,9 @@ import { Search, useSearch } from "../components/search.tsx";
 export function GroupsPage() {
   const search = useSearch();
   const empty =
-    search === "" ? "The cluster has no consumer groups." : "No group matches the filter.";
+    search === ""
+      ? "The cluster has no consumer groups or share groups."
+      : "No group matches the filter.";
   return (
     <Page title="Groups">
       <div class="card stack">

@@ -62,6 +62,7 @@ function readingOf(state: State = {}): Reading {
     quorum: null,
     minIsrs: new Map([["t", 2]]),
     brokers: new Map(isr.map((nodeId) => [nodeId, brokerOf(nodeId)])),
+    drops: [],
   };
 }
 
@@ -118,6 +119,56 @@ test("a group's lag is incomplete while a partition's leader does not respond, a
   const brokers = new Map([...reading.brokers, [2, silent]]);
   const { groups } = nextSample(sampleOf(state), { ...reading, brokers }, 2000);
   expect(groups.get("g")?.summary).toMatchObject({ isCurrent: true, lag: 0, isLagComplete: false });
+});
+
+describe("a share group with a high watermark of 10", () => {
+  const at = (startOffset: number, lag: number | null) => [
+    { topic: "t", partition: 0, startOffset, lag },
+  ];
+
+  test.each([
+    [
+      "the lag that its coordinator reports",
+      at(2, 5),
+      { lag: 5, isLagComplete: true, topics: ["t"] },
+      [2, 5],
+    ],
+    [
+      "an incomplete lag if its coordinator has none",
+      at(2, null),
+      { lag: null, isLagComplete: false, beyondEndCount: 0 },
+      [2, null],
+    ],
+    [
+      "a mark if its start offset is beyond the end",
+      at(12, null),
+      { isLagComplete: false, beyondEndCount: 1 },
+      [12, null],
+    ],
+    [
+      "an incomplete lag if its offsets cannot be read",
+      null,
+      { lag: null, isLagComplete: false },
+      [],
+    ],
+  ])("has %s", (_case, shareOffsets, expected, row) => {
+    const reading = readingOf({ highWatermark: 10 });
+    const read = {
+      groupId: "g",
+      type: "share",
+      members: [],
+      committedOffsets: new Map(),
+      shareOffsets,
+    };
+    const coordinator = { ...reading.brokers.get(1)!, groups: [read as unknown as Group] };
+    const brokers = new Map([...reading.brokers, [1, coordinator]]);
+    const { groups, topics } = nextSample(EMPTY_SAMPLE, { ...reading, brokers }, 0);
+    const { group, summary } = groups.get("g")!;
+    expect(summary).toMatchObject({ ...expected, dropped: null });
+    expect(
+      partitionLagsOf(group, topics).flatMap((each) => [each.committedOffset, each.lag]),
+    ).toEqual(row);
+  });
 });
 
 test("an outage names the brokers to wipe if the controllers have lost their disks", () => {
