@@ -5,6 +5,7 @@ import { APIS } from "../../../../protocol/apis.ts";
 import { errorName } from "../../../../protocol/errors/kafka-error.ts";
 import type { DescribeTransactionsResponse } from "../../../../protocol/messages/65-describe-transactions.ts";
 import { type Admin, type Coordinator, pendingIfFailed } from "./admin.ts";
+import { describeGroup } from "./describe-group.ts";
 
 /**
  * The default of `transaction.timeout.ms`. A producer that announces more, as Flink's does, may mean to
@@ -84,11 +85,13 @@ export async function removeMembers(
   return await admin.withCoordinator<boolean>(
     `members to leave group ${groupId}`,
     { group: groupId },
-    async ({ send }) => {
+    async (coordinator) => {
+      const { send } = coordinator;
+      const group = await describeGroup(coordinator, groupId);
+      if (group instanceof Pending) return group;
+      if (group.kind === "share") return leaveShareGroup(send, groupId, memberIds);
       const response = await send(APIS.leaveGroup, 4, { groupId, memberId: "", members });
       if (response instanceof Pending) return response;
-      if (errorName(response.errorCode) === "UNKNOWN_MEMBER_ID")
-        return leaveShareGroup(send, groupId, memberIds);
       return (
         pendingIfFailed(response) ??
         response.members.some(({ errorCode }) => errorName(errorCode) === "NONE")
@@ -97,7 +100,7 @@ export async function removeMembers(
   );
 }
 
-/** A share group knows no LeaveGroup, so its members leave with a heartbeat in their names. Any other group rejects that. */
+/** A share group knows no LeaveGroup, so its members leave with a heartbeat in their names. */
 async function leaveShareGroup(
   send: Coordinator["send"],
   groupId: string,
