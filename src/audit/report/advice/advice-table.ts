@@ -346,7 +346,7 @@ const EXPLICITLY =
 const RENEW =
   "Renew the lock meanwhile if the client can (AcknowledgeType.RENEW, kgo.AckRenew), which confluent-kafka cannot yet.";
 const GROUP_CONFIG =
-  "It is a config of the group, and not of the client: set it with kafka-configs --alter --group before the first consumer starts, and here with the option groups.";
+  "It is a config of the group, and not of the client: set it with kafka-configs.sh --alter --group before the first consumer starts, and in a run with --group.";
 
 function setOnGroup(name: string, value: string): Recipe {
   return { ...set(name, value, GROUP_CONFIG), scope: "group" };
