@@ -18,7 +18,7 @@ export function filterTopics(
   return {
     ...source,
     topics,
-    hasOnlySomeTopics: true,
+    allLogs: source.allLogs ?? source.finalLogs,
     partitionStates: source.partitionStates.filter(isNamed),
     finalLogs: source.finalLogs.filter(isNamed),
     traffics: source.traffics
