@@ -18,7 +18,8 @@ import {
   lastEventOfCall,
   storingCallOf,
 } from "../findings/writes.ts";
-import { queueEndingOf, queueFactsOf } from "./queue-facts.ts";
+import { isGivenUp } from "../evidence/share-records.ts";
+import { queueFactsOf } from "./queue-facts.ts";
 
 /** A non-delivery with the fault behind it, and the events that show it. */
 export interface ObservedNonDelivery extends Pick<LastEvent, "fault" | "clues"> {
@@ -45,9 +46,10 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
   const clues = [...lastEvent.clues, ...(mark ? [{ call: mark }] : []), ...consumptionClues(hop)];
 
   const queue = queueFactsOf(hops, hop.source);
-  const exit = queueEndingOf(hop.source) === undefined ? exitOf(hops, hop) : undefined;
+  const passed = factsOfPassed(hop, lastEvent);
+  const exit = isGivenUp(passed.ending) ? undefined : exitOf(hops, hop);
   if (exit === undefined || !wasPendingAt(exit, hops, hop, lastEvent)) {
-    const facts = { ...factsOfPassed(hop, lastEvent), markedBy, queue };
+    const facts = { ...passed, markedBy, queue };
     return { facts, fault: lastEvent.fault, clues };
   }
   const facts = own?.facts ?? { lastSeen: lastSeenOf(hop), event: "nothing" };
@@ -70,8 +72,8 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
 
 /** Returns the facts about a record that the application dropped while it kept running, rather than at an exit. */
 function factsOfPassed(hop: LastHop, { facts, timeMs }: LastEvent): NonDelivery {
-  const ending = queueEndingOf(hop.source);
-  if (ending !== undefined) return { ...facts, ending };
+  const ending = hop.source?.outcome;
+  if (isGivenUp(ending)) return { ...facts, ending };
   const commitMs = hop.source?.commitMs;
   if (commitMs === undefined) return { ...facts, ending: "dropped", releasedBy: releaseOf(hop) };
   const isEarly = isFailure(facts) && commitMs < timeMs && !hasTimedOut(hop);

@@ -10,7 +10,8 @@ import { clientFix, generalFix } from "../findings/fix.ts";
 import { fixOf } from "../findings/principles.ts";
 import { explainRepetition } from "../findings/repetition-cause.ts";
 import { explainFirstStart, explainResumption } from "../brokers/skipped.ts";
-import { queueEndingOf, spanAdderOf } from "./queue-facts.ts";
+import { isGivenUp } from "../evidence/share-records.ts";
+import { spanAdderOf } from "./queue-facts.ts";
 
 /** An input that has not arrived. */
 export interface MissingInput extends ObservedNonDelivery {
@@ -78,7 +79,7 @@ function replacementTestOf(hops: LastHops): (missing: MissingInput) => boolean {
   return ({ known, hop: { input, source, previous = input, next = input } }) =>
     known?.incident.kind !== "lost" &&
     source?.commitMs !== undefined &&
-    queueEndingOf(source) === undefined &&
+    !isGivenUp(source.outcome) &&
     source.fetchesMs.length > 0 &&
     (commitsMs.has(source.commitMs) ||
       (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next);

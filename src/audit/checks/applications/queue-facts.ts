@@ -1,13 +1,7 @@
 // Adds to the cause of a missing record what its share group (KIP-932) has done with it.
 import type { Consumption, LastHops } from "../evidence/last-hops.ts";
-import { endOf } from "../evidence/share-records.ts";
+import { endOf, isGivenUp } from "../evidence/share-records.ts";
 import type { NonDelivery, QueueFacts } from "../results/non-delivery.ts";
-
-/** Returns the ending of a record that a share group has given up, which no exit or commit changes. Otherwise undefined. */
-export function queueEndingOf(source: Consumption | undefined): NonDelivery["ending"] | undefined {
-  const outcome = source?.outcome;
-  return outcome === "rejected" || outcome === "exhausted" ? outcome : undefined;
-}
 
 /** Returns undefined unless a share group has passed the record. */
 export function queueFactsOf(
@@ -17,7 +11,7 @@ export function queueFactsOf(
   if (source?.outcome === undefined || source.progress === undefined) return undefined;
   const deliveries = source.progress.records?.deliveriesOf(source.offset) ?? [];
   const [last, previous] = deliveries.toReversed();
-  if (last === undefined || queueEndingOf(source) === undefined) return {};
+  if (last === undefined || !isGivenUp(source.outcome)) return {};
   const topic = last.rules.deadLetterTopic;
   const endedBy = previous && endOf(previous, last);
   return {

@@ -9,6 +9,7 @@ import type { Evidence } from "./evidence.ts";
 import type { Copy } from "./histories.ts";
 import { type IdSearch, idHistoriesOf } from "./id-histories.ts";
 import type { LogIndex } from "./log-index.ts";
+import { isGivenUp } from "./share-records.ts";
 
 /**
  * The reason why an accepted input is absent without counting as missing. The first four allow a pass (see ../README.md).
@@ -67,6 +68,8 @@ export function explainAbsences(
     if (pending.length > 0) return "pending";
     // A line from stdin or a socket cannot be read again, so the application had to flush it when it was stopped.
     if (deliveries.isPiped) return undefined;
+    // A record that was rejected, or dropped at the limit of deliveries, waits in no open batch.
+    if (copies.some((copy) => positions.isGivenUp(copy))) return undefined;
     // An overtaken input is missing only if it was overtaken in every topic that has it. After a repartition, it may wait
     // in an open window of one partition while later input arrives through another.
     return deliveries.isOvertaken(input) && copies.every(isOvertaken) ? undefined : "unchecked";
@@ -147,6 +150,12 @@ class Positions {
   /** Whether any group has committed past the record. */
   isPassed({ log, offset }: Copy): boolean {
     return this.#progressOn(log).some((each) => passOf(each, offset) !== undefined);
+  }
+
+  /** Whether only share groups read the record, and each has given it up. */
+  isGivenUp({ log, offset }: Copy): boolean {
+    const outcomes = this.#progressOn(log).map((each) => passOf(each, offset)?.outcome);
+    return outcomes.length > 0 && outcomes.every(isGivenUp);
   }
 
   /** Returns the offsets at which the consumers of a partition may have started to read. */

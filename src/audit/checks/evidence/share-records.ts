@@ -109,6 +109,11 @@ export class ShareRecords {
   }
 }
 
+/** Whether an outcome, or the ending of a non-delivery, says that a share group has given the record up. */
+export function isGivenUp(outcome: string | undefined): outcome is "rejected" | "exhausted" {
+  return outcome === "rejected" || outcome === "exhausted";
+}
+
 /** Returns why a record was delivered again. */
 export function endOf(delivery: Delivery, next: Delivery): DeliveryEnd {
   if (delivery.acknowledgement?.type === "release") return "released";

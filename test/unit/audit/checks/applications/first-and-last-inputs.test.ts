@@ -65,6 +65,27 @@ test("a pass that allows an early commit counts the last records that are commit
   );
 });
 
+test.for([
+  ["accept", 1, "passed", { unchecked: 2 }],
+  ["release", 4, "passed", { pending: 2 }],
+  ["release", 5, "failed", { missing: 2 }],
+  ["reject", 1, "failed", { missing: 2 }],
+] as const)(
+  "the last records, which a share consumer has chosen to %s at delivery %i: %s",
+  async ([type, count, verdict, absent]) => {
+    const run = started();
+    holdLastBatch(run);
+    const script = new Script();
+    script.send(["101", "102", "103"], { clientId: FEED_CLIENT_ID });
+    script.acquire(0, 0);
+    script.acknowledge("accept", 0);
+    script.acquire(1, 2, count);
+    script.acknowledge(type, 1, 2);
+    const report = await run.stopAndAudit({ allow: ["committed-without-output"] }, script);
+    expect(report).toMatchObject({ verdict, totals: { absent } });
+  },
+);
+
 describe("a probe that later input has overtaken", () => {
   function probed(): PipelineRun {
     const run = new PipelineRun(undefined, {}, { recoveryTimeoutMs: null });
