@@ -1,6 +1,6 @@
 // Decides which inputs were committed before their output, and whether a kill has shown that the application stores them.
 import type { Attempt } from "../evidence/histories.ts";
-import { passOf, type GroupProgress } from "../evidence/consumers.ts";
+import { type GroupProgress, type Pass, passOf } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type IdSearch, idHistoriesOf } from "../evidence/id-histories.ts";
 import { searchFor } from "../evidence/traffic-ids.ts";
@@ -11,8 +11,8 @@ import type { RecordedTraffic } from "../../../timeline/source.ts";
 export interface Lack {
   readonly input: number;
   readonly timeMs: number;
-  /** Set if a consumer was killed then, and the input has arrived since. It tells whether that consumer had a partition. */
-  readonly wasKilledOn?: (log: LogIndex, clientId: string) => boolean;
+  /** Set if a consumer was killed then, and the input has arrived since. It tells whether that consumer has sent `pass`. */
+  readonly wasKilledOn?: (progress: GroupProgress, pass: Pass) => boolean;
 }
 
 /** The early commits of a run or a traffic. */
@@ -40,9 +40,10 @@ export function findEarlyInputs(
   );
   const byInput = Map.groupBy(lacks, ({ input }) => input);
   const commitsPast = ({ send, index }: Attempt, timeMs: number) =>
-    (progress.get(logs.of(send)) ?? [])
-      .flatMap((each) => passOf(each, send.baseOffset + index) ?? [])
-      .filter((commit) => commit.timeMs <= timeMs);
+    (progress.get(logs.of(send)) ?? []).flatMap((group) => {
+      const pass = passOf(group, send.baseOffset + index);
+      return pass !== undefined && pass.timeMs <= timeMs ? { group, pass } : [];
+    });
   for (const [input, { attempts }] of idHistoriesOf(evidence, search, [...byInput.keys()])) {
     const [first, ...later] = attempts.filter(({ send }) => send.baseOffset >= 0);
     const log = first && logs.of(first.send);
@@ -54,7 +55,7 @@ export function findEarlyInputs(
         .filter((each) => each.send.topic !== log.topic || commitsPast(each, timeMs).length === 0)
         .flatMap(({ send }) => logs.of(send) ?? []);
       const commits = isOutput(evidence, written, sinks) ? [] : commitsPast(first, timeMs);
-      if (commits.some(({ clientId }) => wasKilledOn?.(log, clientId))) survived.add(log.topic);
+      if (commits.some(({ group, pass }) => wasKilledOn?.(group, pass))) survived.add(log.topic);
       if (commits.length > 0 && !wasKilledOn)
         counts.set(log.topic, counts.getOrInsert(log.topic, 0) + 1);
     }
@@ -83,10 +84,20 @@ export function earlyInputsOf(
     lacking.map((id): Lack => ({
       input: inputs.get(id) ?? -1,
       timeMs,
-      ...(killedOn && { wasKilledOn: (log) => killedOn.includes(`${log.topic}-${log.partition}`) }),
+      ...(killedOn && { wasKilledOn: killTestOf(killedOn, timeMs) }),
     })),
   );
   return findEarlyInputs(evidence, searchFor(ids), numbered, [
     { topic: sinkTopic, requiredCount: rowCount },
   ]);
+}
+
+/** The members of a share group read the same partitions, so one that acknowledges after the kill was not its victim. */
+function killTestOf(
+  partitions: readonly string[],
+  killMs: number,
+): NonNullable<Lack["wasKilledOn"]> {
+  return ({ log, records, commits }, { memberId }) =>
+    partitions.includes(`${log.topic}-${log.partition}`) &&
+    !(records && commits.some((each) => each.memberId === memberId && each.timeMs > killMs));
 }

@@ -24,6 +24,8 @@ interface Use {
   readonly clientId: string | null;
   readonly topic: string;
   readonly partition: number;
+  /** It tells the members of a share group apart, which read the same partitions and may have the same client id. */
+  readonly memberId?: string | undefined;
 }
 
 /**
@@ -45,6 +47,8 @@ export class Activity {
   readonly #calls = new Map<number, Call[]>();
   /** By API, client id and partition, the processes that have sent such requests one after the other. */
   readonly #users = new Map<string, { readonly timeMs: number; readonly process: string }[]>();
+  /** The process of each member of a share group, by member id. */
+  readonly #shareMembers = new Map<string | undefined, string>();
   /** When each step that lets input pile up began and ended. */
   readonly #backlogSteps: { readonly startMs: number; readonly endMs: number }[] = [];
   #stepBeginMs: number | undefined;
@@ -82,7 +86,8 @@ export class Activity {
   processOf(api: "Fetch" | "Produce", use: Use, timeMs: number): string | undefined {
     const users = this.#users.get(keyOf(api, use)) ?? [];
     const user = users[Math.max(0, partitionPoint(users, (each) => each.timeMs <= timeMs) - 1)];
-    return user?.process === UNKNOWN_PROCESS ? undefined : user?.process;
+    const process = this.#shareMembers.get(use.memberId) ?? user?.process;
+    return process === UNKNOWN_PROCESS ? undefined : process;
   }
 
   #readOptions(event: RunEvent): void {
@@ -113,8 +118,10 @@ export class Activity {
   }
 
   #readRequest({ process, request }: RequestEvent): void {
-    const { clientId, topics, timestampMs, errors } = request;
+    const { clientId, topics, timestampMs, errors, sender } = request;
     if (errors !== null) return;
+    if (request.api === "ShareFetch" && sender.memberId && process !== UNKNOWN_PROCESS)
+      this.#shareMembers.set(sender.memberId, process);
     const api = actsAs(request, "Fetch") ? "Fetch" : request.api;
     for (const { topic, partitions } of topics) {
       for (const partition of partitions) {

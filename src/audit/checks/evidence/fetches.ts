@@ -8,6 +8,8 @@ import { RangeIndex } from "./range-index.ts";
 export interface Fetch extends OffsetRange {
   readonly timeMs: number;
   readonly clientId: string;
+  /** Set for a share consumer. */
+  readonly memberId: string | undefined;
 }
 
 /** When each record was fetched. It takes a pass over the ledger. */
@@ -23,14 +25,14 @@ export class Fetches {
     return (this.#byLog.get(log)?.at(offset) ?? []).sort((a, b) => a.timeMs - b.timeMs);
   }
 
-  #readFetch({ partitions, timeMs, clientId }: FetchEvent, logs: LogIndexes): void {
+  #readFetch({ partitions, timeMs, clientId, share }: FetchEvent, logs: LogIndexes): void {
     for (const fetched of partitions) {
       const log = logs.of(fetched);
       const first = fetched.fetchOffset;
       // The fetch of a truncated record is no fetch of the one that has taken its offset.
       const last =
         fetched.batches.findLast((each) => !(log && hasVanished(log, each)))?.lastOffset ?? -1;
-      const fetch = { first, last, timeMs, clientId };
+      const fetch = { first, last, timeMs, clientId, memberId: share?.memberId };
       this.#byLog.getOrInsertComputed(log, () => new RangeIndex()).add(fetch);
     }
   }

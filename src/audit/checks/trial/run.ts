@@ -127,8 +127,8 @@ function earlyInputsIn(
   for (const { process, timeMs, inputs = [] } of exits) {
     if (!kills.some(({ startMs, endMs }) => startMs <= timeMs && timeMs <= (endMs ?? Infinity)))
       continue;
-    const wasKilledOn: Lack["wasKilledOn"] = ({ topic, partition }, clientId) =>
-      (activity.processOf("Fetch", { topic, partition, clientId }, timeMs) ?? process) === process;
+    const wasKilledOn: Lack["wasKilledOn"] = ({ log: { topic, partition } }, pass) =>
+      (activity.processOf("Fetch", { ...pass, topic, partition }, timeMs) ?? process) === process;
     for (const input of inputs)
       if (arrivals.arrived.has(input)) lacks.push({ input, timeMs, wasKilledOn });
   }

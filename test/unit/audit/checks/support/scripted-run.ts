@@ -26,6 +26,7 @@ export interface RequestOptions {
   /** The action of the fault that it gets. */
   readonly fault?: ActionName;
   readonly clientId?: string;
+  readonly memberId?: string;
   readonly process?: string;
 }
 
@@ -61,6 +62,8 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
       timeoutMs,
       pollIntervalMs,
       isLeaving,
+      memberId: options.memberId,
+      roles: api === "ShareFetch" ? ["Fetch"] : undefined,
     },
   };
   const requests = errors === null ? [arrival] : [arrival, { ...arrival, errors }];

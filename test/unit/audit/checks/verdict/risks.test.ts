@@ -299,6 +299,15 @@ describe("a commit before the output", () => {
     return script;
   }
 
+  /** Returns the ledger of a share group whose member "member" has accepted the same inputs. */
+  function accepted(ids = ["101", "102", "103"]): Script {
+    const script = new Script();
+    script.send(ids, { clientId: FEED_CLIENT_ID });
+    script.acquire(0, 2);
+    script.acknowledge("accept", 0, 2);
+    return script;
+  }
+
   function measureLag(run: PipelineRun): void {
     const offsets = [{ topic: "orders", partition: 0, offset: 3 }];
     run.append({
@@ -351,9 +360,17 @@ describe("a commit before the output", () => {
   });
 
   /** Audits a run whose application writes two inputs some seconds after their commit, around a kill of `process`. */
-  function killed({ isFlushedBefore = false, process = "application", isKill = true } = {}) {
-    const [run, script] = [started(), committed()];
-    run.send("Fetch", { clientId: "reader" });
+  function killed({
+    isFlushedBefore = false,
+    process = "application",
+    isKill = true,
+    isQueue = false,
+  } = {}) {
+    const [run, script] = [started(), isQueue ? accepted() : committed()];
+    if (isQueue) {
+      run.send("ShareFetch", { clientId: "worker", memberId: "member" });
+      run.send("ShareFetch", { clientId: "worker", memberId: "second", process: "other" });
+    } else run.send("Fetch", { clientId: "reader" });
     run.wait("catch-up");
     const batch = run.feed(0, 0);
     measureLag(run);
@@ -388,6 +405,16 @@ describe("a commit before the output", () => {
   ] as const)("stays a doubt if %s", async ([, options]) => {
     expect(outcomeOf(await killed(options))).toBe(DOUBT);
   });
+
+  test.for([
+    ["application", "passed"],
+    ["other", DOUBT],
+  ] as const)(
+    "of two workers with one client id, after a kill of %s, has %s",
+    async ([process, outcome]) => {
+      expect(outcomeOf(await killed({ isQueue: true, process }))).toBe(outcome);
+    },
+  );
 
   test("is a doubt if they arrive late", async () => {
     expect(outcomeOf(await flushing().stopAndAudit({}, committed()))).toBe(DOUBT);
@@ -430,6 +457,23 @@ describe("a commit before the output", () => {
       const report = await reported(committed({ ids }), null, killedOn && [...killedOn]);
       expect(outcomeOf(report)).toBe(outcome);
     });
+
+    test.for([
+      ["successor", "passed"],
+      ["member", DOUBT],
+    ] as const)(
+      "with a kill after which the worker %s goes on has %s",
+      async ([memberId, outcome]) => {
+        const script = accepted(ids);
+        const lack = { timeMs: script.wait(600), ids: ids.slice(1) };
+        script.sendUnique(1);
+        script.acquire(3, 3, 1, { memberId });
+        script.acknowledge("accept", 3, 3, memberId);
+        const lacks = [lack, { ...lack, killedOn: ["orders-0"] }];
+        script.traffics.push({ timeMs: script.nowMs, topic: "orders", sinkTopic: null, lacks });
+        expect(outcomeOf(await script.audit())).toBe(outcome);
+      },
+    );
 
     test.for([
       ["invoices", "passed"],
