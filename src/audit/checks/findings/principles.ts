@@ -4,6 +4,7 @@ import type { RecordedFault } from "../../../timeline/source.ts";
 import type { ClientChange, Fix, GeneralChange } from "../results/cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { isGivenUp } from "../evidence/share-records.ts";
 import { type NonDelivery, isConflict, isFailure } from "../results/non-delivery.ts";
 import { clientFix, commitFix, generalFix, typicalProducer } from "./fix.ts";
 
@@ -35,31 +36,34 @@ const RETRY_LIMITS: Partial<Record<NonNullable<NonDelivery["retries"]>, ClientCh
 const DATA_ERROR = /^2[23]...$/;
 
 export function fixOf(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients = {}): Fix {
-  const isGivenUp = facts.ending === "rejected" || facts.ending === "exhausted";
-  return isGivenUp ? fixOfQueue(facts) : fixOfOther(evidence, facts, clients);
-}
-
-function fixOfOther(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients): Fix {
+  if (isGivenUp(facts.ending)) return fixOfQueue(facts);
   if (facts.isJoin === true) return generalFix("durable-state");
   if (facts.markedBy !== undefined) return generalFix("keep-stored");
   if (facts.ending === "exited") return fixOfExit(evidence, facts, clients);
-  const change = BY_EVENT[facts.event] ?? (isConflict(facts.error) ? "repeatable-work" : undefined);
-  if (change !== undefined) return generalFix(change);
-  // A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall.
-  if (DATA_ERROR.test(facts.error ?? "")) return generalFix();
+  const changes = changesByEvent(facts);
+  if (changes !== undefined) return generalFix(...changes);
   if (facts.stalls !== undefined) return fixOfStall(facts);
   return isFailure(facts)
     ? fixOfFailure(evidence, facts, clients)
     : fixOfDrop(evidence, facts, clients);
 }
 
+/** Returns undefined unless the event alone determines the fix. */
+function changesByEvent({ event, error }: NonDelivery): GeneralChange[] | undefined {
+  const change = BY_EVENT[event] ?? (isConflict(error) ? "repeatable-work" : undefined);
+  if (change !== undefined) return [change];
+  // A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall.
+  return DATA_ERROR.test(error ?? "") ? [] : undefined;
+}
+
 /** A dead-letter topic keeps what a share group gives up, but only a change to the worker gets the record processed. */
 function fixOfQueue(facts: NonDelivery): Fix {
   const { limit, deadLetter } = facts.queue ?? {};
-  const isCrash = limit?.endedBy === "disconnect" && facts.event === "irregular-input";
-  const isSlow = limit?.endedBy === "lock-expiry";
-  const change = isCrash ? "reject-invalid" : isSlow ? "finish-within-lock" : "retry-in-place";
-  return deadLetter?.state === "copied" ? generalFix(change) : generalFix(change, "dead-letters");
+  const usual = limit?.endedBy === "lock-expiry" ? "finish-within-lock" : "retry-in-place";
+  const isBesideInvalid = facts.event === "irregular-input";
+  const changes = changesByEvent(facts) ?? [isBesideInvalid ? "reject-invalid" : usual];
+  if (deadLetter?.state !== "copied") changes.push("dead-letters");
+  return generalFix(...changes);
 }
 
 function fixOfExit(

@@ -418,7 +418,7 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
     "Retry a failed call in place until it succeeds, and only then accept the record. A release, an exit and an expired lock each use up a delivery, " +
     `and the record comes back at once. Reject only a record that no retry can cure. ${RENEW} ${EXPLICITLY}`,
   "reject-invalid":
-    "Catch the error for each record, reject one that cannot be parsed, and go on. A crash uses up a delivery of every record that the worker holds.",
+    "Catch the error for each record, reject one that cannot be parsed, and go on. A crash, or a release of the whole poll, uses up a delivery of every record that the worker holds.",
   "finish-within-lock":
     "Finish all records of a poll before their lock expires: poll fewer (max.poll.records with share.acquire.mode=record_limit), " +
     `or raise share.record.lock.duration.ms on the group. ${RENEW}`,

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
 import { runChecks } from "../../../../../src/audit/checks/audit.ts";
+import { Evidence } from "../../../../../src/audit/checks/evidence/evidence.ts";
+import { fixOf } from "../../../../../src/audit/checks/findings/principles.ts";
 import { auditCluster } from "../../../../../src/audit/report/audit.ts";
 import { buildBatch } from "../../../../../src/protocol/records/batch-builder.ts";
 import { filterTopics } from "../../../../../src/timeline/topic-filter.ts";
@@ -120,3 +122,19 @@ test("a group that jumps to the end is advised a config of the group", async () 
   expect(finding).toMatchObject({ kind: "skipped", severity: "error", causeCode: "reset-to-end" });
   expect(finding?.fix.text).toContain("Set share.auto.offset.reset=earliest on the group.");
 });
+
+test.each([
+  ["an outage", { event: "error", error: "503" }, ["retry-in-place"]],
+  ["an invalid neighbour", { event: "irregular-input" }, ["reject-invalid"]],
+  ["an error about its content", { event: "error", error: "22001" }, []],
+  ["a conflict with its first attempt", { event: "error", error: "23505" }, ["repeatable-work"]],
+] as const)(
+  "a record that is given up after %s is retried only if that can succeed",
+  (_name, event, changes) => {
+    const evidence = new Evidence(new Script().source());
+    for (const ending of ["rejected", "exhausted"] as const) {
+      const fix = fixOf(evidence, { ...event, lastSeen: "fetched", ending });
+      expect(fix.changes).toEqual([...changes, "dead-letters"]);
+    }
+  },
+);
