@@ -21,7 +21,7 @@ export interface Delivery extends Request {
   readonly rules: ShareRules;
   /** The earliest time at which its lock can have expired. */
   lockEndMs: number;
-  /** The member's last word on it, which may not have taken effect. */
+  /** The member's first accept, release or reject of it, which may not have taken effect. */
   acknowledgement?: Request & { readonly type: "accept" | "release" | "reject" };
 }
 
@@ -119,5 +119,7 @@ export function endOf(delivery: Delivery, next: Delivery): DeliveryEnd {
   if (delivery.acknowledgement?.type === "release") return "released";
   // A delivery is counted when it ends, so a count that has not grown was in the memory of a leader that has gone.
   if (next.nodeId !== delivery.nodeId || next.count <= delivery.count) return "leader-change";
-  return next.timeMs >= delivery.lockEndMs ? "lock-expiry" : "disconnect";
+  if (next.timeMs < delivery.lockEndMs) return "disconnect";
+  const wasInTime = (delivery.acknowledgement?.timeMs ?? Infinity) < delivery.lockEndMs;
+  return wasInTime ? "failed-acknowledgement" : "lock-expiry";
 }

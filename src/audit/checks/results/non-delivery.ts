@@ -38,7 +38,8 @@ export const EVENTS = {
 
 /**
  * How the handling of a record ended. For a loss: the group `committed` past it, the application `dropped` it without such
- * a commit, or the process `exited`. A share consumer may have `rejected` it, or have `exhausted` its deliveries. For a stall, what the process is doing instead: `looping`, `crashing` or `silent`.
+ * a commit, or the process `exited`. A share consumer may have `rejected` it, or have `exhausted` its deliveries.
+ * For a stall, what the process is doing instead: `looping`, `crashing` or `silent`.
  */
 type Ending = (typeof ENDINGS)[number];
 export const ENDINGS = [
@@ -53,7 +54,12 @@ export const ENDINGS = [
 ] as const;
 
 /** Why a share group has delivered a record again. */
-export type DeliveryEnd = "released" | "lock-expiry" | "disconnect" | "leader-change";
+export type DeliveryEnd =
+  | "released"
+  | "failed-acknowledgement"
+  | "lock-expiry"
+  | "disconnect"
+  | "leader-change";
 
 /** What a share group has done with a record. */
 export interface QueueFacts {

@@ -26,9 +26,10 @@ export const CODES = {
   exit: "repeated-after-interruption",
   rebalance: "repeated-after-interruption",
   redelivery: "repeated-after-interruption",
-  // These four are those of a share group.
+  // These five are those of a share group.
   disconnect: "repeated-after-interruption",
   released: "repeated-after-error",
+  "failed-acknowledgement": "repeated-after-error",
   "lock-expiry": "repeated-after-lock-expiry",
   "leader-change": "repeated-after-leader-change",
   "offset-gap": "repeated-after-offset-gap",

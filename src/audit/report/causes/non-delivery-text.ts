@@ -73,6 +73,7 @@ const ACCEPTED = "The worker, or its next poll, had already accepted them";
 const DELIVERY_ENDS: Readonly<Record<DeliveryEnd, string>> = {
   released: "The worker had released them, and a released record comes back at once.",
   "lock-expiry": "Their locks had expired before the worker acknowledged them.",
+  "failed-acknowledgement": "The worker's acknowledgements of them had failed.",
   disconnect: "The worker had exited or disconnected while it held them.",
   "leader-change": "",
 };

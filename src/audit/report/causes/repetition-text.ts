@@ -22,6 +22,8 @@ const BETWEEN: Readonly<Record<Repetition["between"], string>> = {
   disconnect:
     "The worker's session ended before an acknowledgement had taken effect, so its group delivered the input again.",
   released: "The worker released the input, and its group delivered it again.",
+  "failed-acknowledgement":
+    "The worker's acknowledgement of the input failed, so its group delivered the input again when its lock had expired.",
   "lock-expiry":
     "The lock of the input expired before it was acknowledged, so its group delivered it again. At the limit of deliveries, it would have dropped it.",
   "leader-change":

@@ -73,6 +73,22 @@ test.each<[string, (script: Script) => unknown, number]>([
     },
     2,
   ],
+  [
+    "failed-acknowledgement",
+    (script) => {
+      script.acknowledge("accept", 0);
+      script.wait(30_000);
+    },
+    2,
+  ],
+  [
+    "lock-expiry",
+    (script) => {
+      script.wait(30_000);
+      script.acknowledge("accept", 0);
+    },
+    2,
+  ],
   ["leader-change", (script) => script.elect(2), 2],
   ["leader-change", (script) => script.acknowledge("accept", 0), 1],
 ])("a delivery that has ended with %s is told from the others", (expected, between, count) => {
