@@ -1,3 +1,4 @@
+import { ClusterError } from "../../../../client/errors.ts";
 import { Pending } from "../../../../client/wait.ts";
 import { APIS } from "../../../../protocol/apis.ts";
 import { errorName } from "../../../../protocol/errors/kafka-error.ts";
@@ -29,7 +30,7 @@ export async function describeGroup(
   for (const kind of ["consumer", "share"] as const) {
     const response = await (kind === "consumer"
       ? send(APIS.consumerGroupDescribe, 0, request)
-      : send(APIS.shareGroupDescribe, 1, request));
+      : send(APIS.shareGroupDescribe, 1, request).catch(noGroupsIfUnsupported));
     if (response instanceof Pending) return response;
     // UNSUPPORTED_VERSION means that the cluster has that protocol disabled.
     const found = response.groups.find(
@@ -39,4 +40,10 @@ export async function describeGroup(
     if (found !== undefined) return { kind, ...found };
   }
   return { kind: "classic", ...group };
+}
+
+/** Kafka 3.9 has no ShareGroupDescribe. */
+function noGroupsIfUnsupported(error: unknown): { groups: never[] } {
+  if (error instanceof ClusterError && error.code === "INVALID_STATE") return { groups: [] };
+  throw error;
 }
