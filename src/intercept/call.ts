@@ -76,8 +76,6 @@ export interface ShareRules {
   /** `earliest`, `latest`, or `by_duration:` and an ISO 8601 duration. */
   readonly autoOffsetReset: string;
   readonly deadLetterTopic: string | null;
-  /** Whether a dead letter has the key and the value of its record. */
-  readonly copiesDeadLetters: boolean;
 }
 
 /** Returns a share group's current configs, or undefined if the host could not read them. */

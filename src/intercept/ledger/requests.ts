@@ -328,20 +328,8 @@ function describeHeartbeat(
 
 /** Leaves out the further configs that a host's object may have. */
 export function recordedOf(rules: ShareRules): ShareRules {
-  const {
-    lockDurationMs,
-    deliveryCountLimit,
-    autoOffsetReset,
-    deadLetterTopic,
-    copiesDeadLetters,
-  } = rules;
-  return {
-    lockDurationMs,
-    deliveryCountLimit,
-    autoOffsetReset,
-    deadLetterTopic,
-    copiesDeadLetters,
-  };
+  const { lockDurationMs, deliveryCountLimit, autoOffsetReset, deadLetterTopic } = rules;
+  return { lockDurationMs, deliveryCountLimit, autoOffsetReset, deadLetterTopic };
 }
 
 /** An operator's reset of a share group moves it as a commit from outside the group does. */

@@ -8,7 +8,6 @@ const KEYS = [
   "share.delivery.count.limit",
   "share.auto.offset.reset",
   "errors.deadletterqueue.topic.name",
-  "errors.deadletterqueue.copy.record.enable",
 ];
 
 /** Reads the configs of a share group. Resolves with undefined if the broker withholds one that every group has. */
@@ -18,7 +17,7 @@ export async function describeShareRules(
 ): Promise<ShareRules | undefined> {
   const resources = [{ resourceType: GROUP_RESOURCE, resourceName, configurationKeys: KEYS }];
   const { configs = [] } = (await send(APIS.describeConfigs, 4, { resources })).results[0] ?? {};
-  const [lockMs, limit, autoOffsetReset, topic, copies] = KEYS.map(
+  const [lockMs, limit, autoOffsetReset, topic] = KEYS.map(
     (key) => configs.find(({ name }) => name === key)?.value,
   );
   if (!lockMs || !limit || !autoOffsetReset) return undefined;
@@ -27,6 +26,5 @@ export async function describeShareRules(
     deliveryCountLimit: Number(limit),
     autoOffsetReset,
     deadLetterTopic: topic || null,
-    copiesDeadLetters: copies === "true",
   };
 }

@@ -89,7 +89,6 @@ const SHARE_RULES: ShareRules = {
   deliveryCountLimit: 5,
   autoOffsetReset: "earliest",
   deadLetterTopic: null,
-  copiesDeadLetters: false,
 };
 const PRODUCER = { transactionalId: "payments", producerId: 7, producerEpoch: 0 };
 
