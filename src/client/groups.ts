@@ -93,14 +93,14 @@ export async function readGroups(broker: Broker): Promise<readonly Group[]> {
   }));
 }
 
-/** Returns the groups with members or offsets on a topic. It leaves out those of a broker that cannot tell now. */
+/** Returns the groups with members or offsets on a topic. It leaves out what a broker cannot tell now. */
 export async function readGroupsOfTopic(
   brokers: readonly Broker[],
   topic: string,
 ): Promise<TopicGroup[]> {
   const offsetsOf = async (broker: Broker, { groupId, type, committedOffsets }: Group) =>
     type === "share"
-      ? (await readSharePositions(broker, groupId, brokers))
+      ? (await readSharePositions(broker, groupId, brokers).catch(() => []))
           .filter((each) => each.topic === topic)
           .map(({ partition, offset }) => [partition, offset] as const)
       : [...(committedOffsets.get(topic) ?? [])];

@@ -95,7 +95,7 @@ export const LOCK_EXPIRY: Scenario = {
     await run.feed?.sendBurst(1, RETRY_WAIT_MS);
     const { lockMs = 0 } = fetch;
     if (await run.freezeApplication(fetch, lockMs + LONG_POLL_MS))
-      run.log(`The locks of its records expired after ${lockMs} ms.`);
+      run.log(`It was frozen for longer than a lock lasts, which is ${lockMs} ms.`);
   },
 };
 

@@ -97,6 +97,17 @@ export function fillIdHistories(
   }
 }
 
+/** Whether a topic was sent one of the ids. It reads the ledger once. */
+export function hasAnyId({ source }: Evidence, search: IdSearch, topic: string): boolean {
+  const idsIn = search.beginPass();
+  const topics = new Set<string>();
+  readSends(source, (send, records) => {
+    for (const index of records.identities.keys())
+      if (idsIn(send.topic, records, index).length > 0) topics.add(send.topic);
+  });
+  return topics.has(topic);
+}
+
 /** Whether a read_committed consumer can read a copy, or could before retention removed it. */
 export function isReadable({ log, offset }: Copy): boolean {
   const slot = log.slotAt(offset);

@@ -14,6 +14,7 @@ import {
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { hasAnyId } from "../evidence/id-histories.ts";
 import type { Deliveries } from "../inputs/deliveries.ts";
 import { generalFix } from "../findings/fix.ts";
 import type { ObservedTraffic } from "../processes/process-traffic.ts";
@@ -102,9 +103,9 @@ const RULES: Readonly<Record<CodedRisk["code"], Rule>> = {
   },
   "dropped-at-limit": {
     find: ({ evidence }) => findDroppedAtLimit(evidence),
-    // A sink shows whether those records were processed.
+    // A sink shows whether the records with its ids were processed.
     isRuledOut: (topic, { evidence, run }) =>
-      (run?.arrivals ?? null) !== null ||
+      (run?.arrivals ? hasAnyId(evidence, run.arrivals, topic) : false) ||
       evidence.source.traffics.some(
         (each) => (each.topics ?? [each.topic]).includes(topic) && each.sinkTopic !== topic,
       ),

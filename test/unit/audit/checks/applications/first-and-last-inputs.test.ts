@@ -86,6 +86,18 @@ test.for([
   },
 );
 
+test.for([
+  ["an input that has arrived", "101", []],
+  ["a job without an input's id", "a mail", ["dropped-at-limit"]],
+] as const)("a share group has dropped %s at its limit", async ([, value, codes]) => {
+  const script = new Script();
+  script.send([value]);
+  script.acquire(0, 0, 5);
+  script.acknowledge("release", 0);
+  const { doubts } = await started().stopAndAudit({}, script);
+  expect(doubts.map(({ code }) => code)).toEqual(codes);
+});
+
 describe("a probe that later input has overtaken", () => {
   function probed(): PipelineRun {
     const run = new PipelineRun(undefined, {}, { recoveryTimeoutMs: null });
