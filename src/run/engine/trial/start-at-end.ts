@@ -10,7 +10,7 @@ import type { TrialCluster } from "./trial-cluster.ts";
 export const ADDED_PARTITION_STEP = "added-input-partition";
 
 /**
- * Returns the lines of the warning for the feed's topic, or none. The last line is YAML. It reads the brokers' ledgers
+ * Returns the lines of the warning for the feed's topic, or none. An indented line is YAML. It reads the brokers' ledgers
  * synchronously, so call it only while they are short, as after the baseline.
  */
 export function startAtEndWarningOf(
@@ -24,8 +24,15 @@ export function startAtEndWarningOf(
   });
   const start = findStartAtEnd(reader.events(), topic);
   if (start === null) return [];
+  const lead = `Consumer ${quote(start.clientId)} starts at the end of topic ${topic}, so it will skip`;
+  // A share group reads an added partition from its beginning (KAFKA-20742).
+  if (start.fix.changes.includes("group-earliest"))
+    return [
+      `${lead} the records from before its group's first fetch, also if the topic is created again.`,
+      describeFix(start.fix).text,
+    ];
   return [
-    `Consumer ${quote(start.clientId)} starts at the end of topic ${topic}, so it will skip the first records of a new partition.`,
+    `${lead} the first records of a new partition.`,
     describeFix(start.fix).text,
     "If the topic never gets more partitions, leave out the step that tests this, in holdfast.yaml:",
     `  skip: [${ADDED_PARTITION_STEP}]`,

@@ -46,9 +46,11 @@ variants:
   starts-at-end:
     verdict: failed
     harm: [missing]
-    cause: The group has the default share.auto.offset.reset=latest, so it skips the first records of a new partition.
+    cause: The group has the default share.auto.offset.reset=latest, so it skips the first records of a topic that is created again.
     causeCodes: [reset-to-end]
+    note: No default step fails, because a share group reads an added partition from its beginning (KAFKA-20742).
     description:
+      faults: [recreated-topic]
       group:
         workers:
           config:
