@@ -73,6 +73,7 @@ const SCENARIO_TITLES: Readonly<Record<keyof typeof SCENARIOS, string>> = {
   "expired-producer-id": "The producer id expires",
   "expired-transactional-id": "The transactional id expires",
   "transaction-timeout": "A transaction times out",
+  "lock-expiry": "Frozen until its locks expire",
   "expired-sasl-sessions": "All SASL sessions expire",
   "aborted-transaction": "A rebalance aborts a transaction",
   "commit-in-rebalance": "A rebalance rejects a commit",
