@@ -12,7 +12,7 @@ import type { CreatableTopic } from "./controller/create-topics.ts";
 import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import type { MetadataImage } from "./metadata/image.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
-import { type FetchHighWatermarks, fetchHighWatermarks } from "./metrics/high-watermarks.ts";
+import { type FetchHighWatermarks, fetchHighWatermarks } from "./peers/high-watermarks.ts";
 import type { NodeMetadata } from "./node-metadata.ts";
 import { openCallPeers } from "./peers/call-peers.ts";
 import { SHARE_CALLS } from "./peers/share-calls.ts";

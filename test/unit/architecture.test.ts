@@ -143,7 +143,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?http$/,
     files:
-      /^src\/(server\/(http\/(limited-server|admin-http)|security\/sasl\/jwks)\.ts|kit\/(control|targets)\/|run\/application\/)/,
+      /^src\/(server\/(http\/(limited-server|admin-http)|security\/sasl\/jwks)\.ts|client\/metrics\.ts|kit\/(control|targets)\/|run\/application\/)/,
   },
   {
     module: /^(node:)?https$/,

@@ -3,7 +3,7 @@ import type { TimeSlice } from "../../base/time-slice.ts";
 import type { GroupCoordinator } from "../group/coordinator.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import type { PartitionImage } from "../metadata/image.ts";
-import { fetchHighWatermarks, type HighWatermarkParts } from "./high-watermarks.ts";
+import { fetchHighWatermarks, type HighWatermarkParts } from "../peers/high-watermarks.ts";
 import { type Column, type Labeled, labelText, type MetricsText } from "./text.ts";
 
 export interface ConsumerGroupMetricsParts extends HighWatermarkParts {

@@ -10,7 +10,7 @@ import {
   fetchHighWatermarks,
   type HighWatermarkParts,
   LEADER_TIMEOUT_MS,
-} from "./high-watermarks.ts";
+} from "../peers/high-watermarks.ts";
 import { type Labeled, labelText, type MetricsText } from "./text.ts";
 
 export interface ShareLagParts extends HighWatermarkParts {

@@ -1,15 +1,9 @@
 // The numbers of records that share groups have dropped. Kafka's protocol lacks them, so they come from the brokers' metrics.
-import { once } from "node:events";
-import type { IncomingMessage } from "node:http";
-import { text as textOf } from "node:stream/consumers";
+import { readMetrics } from "../../../client/metrics.ts";
 import type { DroppedCounts } from "../../api/types.ts";
-
-// An `import` of node:http also loads undici, which would delay the cluster's start.
-const { get } = process.getBuiltinModule("node:http");
 
 const METRIC = "holdfast_share_dropped_records_total";
 const SAMPLE = /^\w+\{group="((?:[^"\\]|\\[^])*)",cause="([\w-]+)"\} (\d+)$/gm;
-const TIMEOUT_MS = 2000;
 const NONE: DroppedCounts = { atLimit: 0, rejected: 0 };
 
 /** One broker's counts by group id. The empty id stands for the groups that it has no space to count separately. */
@@ -17,11 +11,7 @@ export type BrokerDrops = ReadonlyMap<string, DroppedCounts>;
 
 /** Reads the counts of a Holdfast broker. Rejects if it does not respond. */
 export async function readDrops(adminUrl: string): Promise<BrokerDrops> {
-  const options = { agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
-  const request = get(`${adminUrl}/metrics?prefix=${METRIC}`, options).on("error", () => undefined);
-  // `once` does not know the event's type.
-  const [response] = (await once(request, "response")) as [IncomingMessage];
-  return parseDrops(await textOf(response));
+  return parseDrops(await readMetrics(adminUrl, METRIC));
 }
 
 /** Parses the samples of METRIC in the Prometheus text format. */

@@ -11,7 +11,7 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { toTopicPartitions } from "../../group/shard/partition-keys.ts";
 import type { MetadataImage, PartitionImage } from "../../metadata/image.ts";
 import { shareVersionOf } from "../../metadata/image-queries.ts";
-import type { FetchHighWatermarks } from "../../metrics/high-watermarks.ts";
+import type { FetchHighWatermarks } from "../../peers/high-watermarks.ts";
 import type { Access } from "../../security/acl/access.ts";
 import type { SharePartitionKey, SharePersister, ShareStateSummary } from "../../share/contract.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";

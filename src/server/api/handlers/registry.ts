@@ -93,7 +93,7 @@ import { RecentlyFencedBrokers } from "../../lifecycle/recently-fenced-brokers.t
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import type { ProducerIdManager } from "../../lifecycle/producer-id-manager.ts";
 import type { TransactionCoordinator } from "../../transaction/coordinator.ts";
-import type { FetchHighWatermarks } from "../../metrics/high-watermarks.ts";
+import type { FetchHighWatermarks } from "../../peers/high-watermarks.ts";
 import { finalizedLevels } from "../../controller/update-features.ts";
 import { hasAuthorizer } from "../../config/keys-authorizer.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys-node.ts";

@@ -6,7 +6,7 @@ import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
 import type { DeadLetters, SharePartitionKey, WriteDeadLetters } from "../contract.ts";
 import type { Retries } from "../retries.ts";
-import { coordinatorKeyOf } from "../state/partitioning.ts";
+import { coordinatorKeyOf } from "../partitioning.ts";
 import type { DeadLetterBatch } from "./appender.ts";
 import { buildDeadLetterBatch, type DeadLetter } from "./batch.ts";
 import { type DestinationDependencies, destinationOf } from "./destination.ts";

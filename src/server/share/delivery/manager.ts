@@ -9,7 +9,7 @@ import { switchesOf } from "../../config/switches.ts";
 import { groupOverrides, type MetadataImage } from "../../metadata/image.ts";
 import { shareVersionOf } from "../../metadata/image-queries.ts";
 import type { SharePartitionKey, ShareStateSummary } from "../contract.ts";
-import { coordinatorKeyOf } from "../state/partitioning.ts";
+import { coordinatorKeyOf } from "../partitioning.ts";
 import { DroppedRecords } from "./dropped-records.ts";
 import { type SessionRequest, type ShareSession, ShareSessions } from "./sessions.ts";
 import { ShareFetch, type ShareFetchOptions } from "./share-fetch.ts";

@@ -18,7 +18,7 @@ import {
   type ShareStates,
   type StateCommand,
 } from "./core.ts";
-import { shareStatePartitionOf } from "./partitioning.ts";
+import { shareStatePartitionOf } from "../partitioning.ts";
 import type { StateRecord } from "./records.ts";
 import type { StateRequest } from "./requests.ts";
 

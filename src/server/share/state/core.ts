@@ -7,7 +7,7 @@ import type {
 import { type Timeline, TimelineMap } from "../../coordinator/timeline.ts";
 import { findPartition } from "../../metadata/image-queries.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
-import { coordinatorKeyOf } from "./partitioning.ts";
+import { coordinatorKeyOf } from "../partitioning.ts";
 import { decodeStateRecord, encodeStateRecord, type StateRecord } from "./records.ts";
 import type { StateRequest } from "./requests.ts";
 import { applyRecord, coldSnapshot, decide, type StoredState } from "./transitions.ts";

@@ -10,7 +10,7 @@ import type {
   ShareStateSummary,
 } from "../contract.ts";
 import type { Retries } from "../retries.ts";
-import { shareStatePartitionOf } from "./partitioning.ts";
+import { shareStatePartitionOf } from "../partitioning.ts";
 import { NO_STATE, type StateRequest } from "./requests.ts";
 
 export interface PersisterDependencies {

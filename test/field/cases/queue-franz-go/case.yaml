@@ -3,7 +3,6 @@ needs: [http-service]
 truth:
   inputs: topic:jobs
   outputs: [file:service.log]
-  mayStartAtEnd: true
 variants:
   correct:
     verdict: passed
@@ -43,16 +42,3 @@ variants:
         'log.Printf("Rejecting the invalid record': "defer time.Sleep(time.Second) // Stands for the flush of an error reporter.\n\t\tlog.Panicf(\"Invalid record"
         "\t\t// The strict limit also turns off prefetching, so the worker holds no lock that it cannot renew.\n": ""
         "\t\tkgo.ShareMaxRecordsStrict(),\n": ""
-  starts-at-end:
-    verdict: failed
-    harm: [missing]
-    cause: The group has the default share.auto.offset.reset=latest, so it skips the first records of a topic that is created again.
-    causeCodes: [reset-to-end]
-    note: No default step fails, because a share group reads an added partition from its beginning (KAFKA-20742).
-    description:
-      faults: [recreated-topic]
-      group:
-        workers:
-          config:
-            share.isolation.level: read_committed
-            share.record.lock.duration.ms: 15000

@@ -3,6 +3,7 @@ needs: [http-service]
 truth:
   inputs: topic:jobs
   outputs: [file:service.log]
+  mayStartAtEnd: true
 variants:
   correct:
     verdict: passed
@@ -49,3 +50,16 @@ variants:
         "consumer.acknowledge(message, process(message))": "process(message)"
         "while not stopping.is_set():\n        try:\n            store": "while True:\n        try:\n            store"
         "stopping.wait(RETRY_SECONDS)": "break"
+  starts-at-end:
+    verdict: failed
+    harm: [missing]
+    cause: The group has the default share.auto.offset.reset=latest, so it skips the first records of a topic that is created again.
+    causeCodes: [reset-to-end]
+    note: No default step fails, because a share group reads an added partition from its beginning (KAFKA-20742).
+    description:
+      faults: [recreated-topic]
+      group:
+        workers:
+          config:
+            share.isolation.level: read_committed
+            share.record.lock.duration.ms: 15000

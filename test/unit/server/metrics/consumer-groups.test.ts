@@ -6,7 +6,7 @@ import { consumerGroupMetrics } from "../../../../src/server/metrics/consumer-gr
 import {
   LEADER_TIMEOUT_MS,
   MAX_REQUEST_PARTITIONS,
-} from "../../../../src/server/metrics/high-watermarks.ts";
+} from "../../../../src/server/peers/high-watermarks.ts";
 import type { NodePeers } from "../../../../src/server/peers/node-peers.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { changed, imageOf, samplesOf } from "./support.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { partitionKey } from "../../../../src/server/group/shard/partition-keys.ts";
-import { LEADER_TIMEOUT_MS } from "../../../../src/server/metrics/high-watermarks.ts";
+import { LEADER_TIMEOUT_MS } from "../../../../src/server/peers/high-watermarks.ts";
 import { shareLagMetrics, type ShareLagParts } from "../../../../src/server/metrics/share-lag.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";
 import { imageOf, samplesOf } from "./support.ts";

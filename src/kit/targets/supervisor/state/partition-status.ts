@@ -1,14 +1,9 @@
-import { once } from "node:events";
-import type { IncomingMessage } from "node:http";
-import { text } from "node:stream/consumers";
+import { readMetrics } from "../../../../client/metrics.ts";
 import type { PartitionView } from "../../../../server/process/parent.ts";
 import type { PartitionStatus } from "../../../control/api/types.ts";
 import type { SupervisedNode } from "../../nodes/node.ts";
 
-// An `import` of node:http also loads undici, which would delay the cluster's start.
-const { get } = process.getBuiltinModule("node:http");
-
-/** How long to wait for a node's offsets and metrics. */
+/** How long to wait for a node's offsets. */
 const TIMEOUT_MS = 2_000;
 const UNSYNCED_BYTES = "holdfast_partition_acked_unsynced_bytes";
 const SAMPLE = /^\w+\{topic="([^"]*)",partition="(\d+)"\} (\S+)$/gm;
@@ -61,14 +56,5 @@ async function reportOf(node: SupervisedNode, partitions: readonly PartitionView
 /** Returns a node's samples of `UNSYNCED_BYTES`, or an empty text if it does not respond. It may be killed at any time. */
 async function scrape(node: SupervisedNode): Promise<string> {
   if (node.state !== "running" || node.info.adminUrl === "") return "";
-  const options = { agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
-  const url = `${node.info.adminUrl}/metrics?prefix=${UNSYNCED_BYTES}`;
-  const request = get(url, options).on("error", () => undefined);
-  try {
-    // `once` does not know the event's type.
-    const [response] = (await once(request, "response")) as [IncomingMessage];
-    return await text(response);
-  } catch {
-    return "";
-  }
+  return await readMetrics(node.info.adminUrl, UNSYNCED_BYTES).catch(() => "");
 }

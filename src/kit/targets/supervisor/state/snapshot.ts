@@ -6,7 +6,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from "../../../../protocol/topic-names.ts";
 import type { NodeView, PartitionView } from "../../../../server/process/parent.ts";
-import { shareStatePartitionOf } from "../../../../server/share/state/partitioning.ts";
+import { shareStatePartitionOf } from "../../../../server/share/partitioning.ts";
 import {
   describeIsr,
   nameOf,

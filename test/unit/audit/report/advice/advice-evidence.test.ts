@@ -40,7 +40,7 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   "finish-within-lock": "queue-java/outlasts-lock",
   "flush-on-exit": "shutdown-without-flush/buggy",
   fsync: "no-fsync",
-  "group-earliest": "queue-franz-go/starts-at-end",
+  "group-earliest": "queue-python/starts-at-end",
   "handle-tombstones": "warehouse/stops-at-invalid",
   idempotence: "no-idempotence",
   "idempotent-sink": "payments/no-idempotency-key",

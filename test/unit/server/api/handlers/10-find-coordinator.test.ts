@@ -8,7 +8,7 @@ import {
 import {
   coordinatorKeyOf,
   shareStatePartitionOf,
-} from "../../../../../src/server/share/state/partitioning.ts";
+} from "../../../../../src/server/share/partitioning.ts";
 import { idOf } from "../../group/support/consumer-world.ts";
 import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.ts";
 

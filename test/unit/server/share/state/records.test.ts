@@ -1,7 +1,7 @@
 // The bytes and the partitions in this file are from Kafka 4.4's classes.
 import { expect, test } from "vitest";
 import type { Uuid } from "../../../../../src/base/ids.ts";
-import { shareStatePartitionOf } from "../../../../../src/server/share/state/partitioning.ts";
+import { shareStatePartitionOf } from "../../../../../src/server/share/partitioning.ts";
 import {
   decodeStateRecord,
   encodeStateRecord,

@@ -7,7 +7,7 @@ import type { TopicIdPartition } from "../../replica/partition/log-ends.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { MetadataImage, PartitionImage } from "../metadata/image.ts";
 import { activeBrokers } from "../metadata/image-queries.ts";
-import type { NodePeers } from "../peers/node-peers.ts";
+import type { NodePeers } from "./node-peers.ts";
 
 export interface HighWatermarkParts {
   readonly nodeId: number;

@@ -1,5 +1,5 @@
-import { coordinatorPartition } from "../../../protocol/partition-for-key.ts";
-import type { SharePartitionKey } from "../contract.ts";
+import { coordinatorPartition } from "../../protocol/partition-for-key.ts";
+import type { SharePartitionKey } from "./contract.ts";
 
 /** Returns a share partition's key for FindCoordinator, `group:topicId:partition`. It is unique. */
 export function coordinatorKeyOf({ groupId, topicId, partitionIndex }: SharePartitionKey): string {
