@@ -6,6 +6,20 @@ import type { ConfigSpec } from "../../src/server/config/spec.ts";
 import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "../../src/server/config/topic-config-keys.ts";
 import { wrapped } from "./markdown.ts";
 
+const INTEGER_MAX: Readonly<Record<string, bigint>> = {
+  short: 2n ** 15n - 1n,
+  int: 2n ** 31n - 1n,
+  long: 2n ** 63n - 1n,
+};
+
+/** The descriptions of valid values that only repeat the type. */
+const UNLIMITED = [
+  "a string",
+  "a class name",
+  "true or false",
+  "a comma-separated list without empty items",
+];
+
 const INTRODUCTION = `# Configuration
 
 Holdfast uses Kafka's config keys and accepts a Kafka \`server.properties\` file. Keys that start with \`holdfast.\` are
@@ -78,19 +92,24 @@ a node whose file disagrees logs a warning, and uses the cluster's. A single nod
 
 /** Renders docs/reference/configuration.md. */
 export function configurationPage(): string {
+  const brokerConfigs = Object.entries(CONFIG_KEYS).filter((entry) => !repeatsTopicRow(entry));
   return `${INTRODUCTION}
 ## Broker configs
 
-| Key | Type | Default | Valid values | Update mode | Description |
-| --- | --- | --- | --- | --- | --- |
-${Object.entries(CONFIG_KEYS).map(row).join("\n")}
+A key takes any value of its type, unless the table limits it. A \`short\` has 16 bits, an \`int\` 32 and a \`long\` 64. A \`list\` is
+separated by commas, and has no empty items. Most defaults for topics are under [Topic configs](#topic-configs).
+
+| Key | Type | Default | Update mode | Description |
+| --- | --- | --- | --- | --- |
+${brokerConfigs.map(row).join("\n")}
 
 ## Topic configs
 
-A topic that does not set a key inherits the value of the corresponding broker config.
+A topic that does not set a key inherits the value of the corresponding broker config. Unless that has a row of its own, it is
+\`cluster-wide\`, with the same type and default.
 
-| Key | Type | Default | Valid values | Broker config | Description |
-| --- | --- | --- | --- | --- | --- |
+| Key | Type | Default | Broker config | Description |
+| --- | --- | --- | --- | --- |
 ${TOPIC_CONFIG_KEYS.map(topicRow).join("\n")}
 
 ## Kafka configs without effect
@@ -129,13 +148,35 @@ function row([key, spec]: [string, ConfigSpec<unknown>]): string {
   const ours = code(defaultText);
   const value =
     kafkaDefaultText === undefined ? ours : `${ours} (Kafka: ${code(kafkaDefaultText)})`;
-  return `| \`${key}\` | ${type.kind} | ${value} | ${type.allowed} | ${updateMode} | ${doc} |`;
+  return `| \`${key}\` | ${typeText(type)} | ${value} | ${updateMode} | ${doc} |`;
 }
 
 function topicRow(key: (typeof TOPIC_CONFIG_KEYS)[number]): string {
   const { type, defaultText, synonyms, doc } = TOPIC_CONFIGS[key];
   const keys = synonyms.map((synonym) => code(typeof synonym === "string" ? synonym : synonym[0]));
-  return `| \`${key}\` | ${type.kind} | ${code(defaultText)} | ${type.allowed} | ${keys.join(", ")} | ${doc} |`;
+  return `| \`${key}\` | ${typeText(type)} | ${code(defaultText)} | ${keys.join(", ")} | ${doc} |`;
+}
+
+/** Whether the row of a topic config, which names this broker config, already says all about it. */
+function repeatsTopicRow([key, spec]: [string, ConfigSpec<unknown>]): boolean {
+  if (spec.updateMode !== "cluster-wide" || spec.kafkaDefaultText !== undefined) return false;
+  return Object.values(TOPIC_CONFIGS).some(
+    ({ synonyms, type, defaultText, doc }) =>
+      synonyms[0] === key &&
+      typeText(type) === typeText(spec.type) &&
+      defaultText === spec.defaultText &&
+      doc === spec.doc,
+  );
+}
+
+/** Renders a type, with only those limits that the type does not have by itself. */
+function typeText({ kind, allowed }: { kind: string; allowed: string }): string {
+  if (UNLIMITED.includes(allowed)) return kind;
+  const [, min, max] = /^an integer from (\S+) to (\d+)$/.exec(allowed) ?? [];
+  const typeMax = INTEGER_MAX[kind];
+  if (typeMax !== undefined && max === String(typeMax))
+    return min === String(-typeMax - 1n) ? kind : `${kind} ≥ ${min}`;
+  return `${kind}: ${allowed.replace(/^(an integer from|a number( from| of)|a comma-separated list of|one of) /, "")}`;
 }
 
 function code(text: string | null): string {
