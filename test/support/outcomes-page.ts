@@ -1,5 +1,5 @@
 import { CATALOGUE } from "../../src/run/outcomes/catalogue.ts";
-import type { Row } from "../../src/run/outcomes/rows.ts";
+import { PERSISTENCE_MS, type Row } from "../../src/run/outcomes/rows.ts";
 import { wrapped } from "./markdown.ts";
 
 const APIS = Object.keys(CATALOGUE);
@@ -11,6 +11,9 @@ const INTRODUCTION = `# Outcomes of a request
 What Apache Kafka 4, and the network before it, can do to a valid request. [\`holdfast explore\`](../testing/explore.md) tries
 each outcome on each kind of request that an application sends.
 
+- The request has no effect, unless its row says otherwise, or the name has \`-after-effect\`.
+- A variant with \`-persistent\` repeats for ${PERSISTENCE_MS / 1_000} seconds. One with \`-partial\` holds for one partition, and the others succeed.
+  It stands below its outcome, whose description and source it shares.
 - **Requests** names the APIs that can have the outcome. A condition in parentheses limits it to certain requests or applications.
 - Clients do not retry a **fatal** outcome. An application may then exit with an error, but must not lose data.
 - The **source** is the method of Kafka that returns the error, or the event that has this effect.
@@ -28,6 +31,11 @@ const SECTIONS: readonly (readonly [Row["likelihood"], heading: string, text: st
   ["rare", "Rare", "These happen after a mistake of an operator or a defect of a broker."],
 ];
 
+/** The sentences of a description that the introduction has for all rows. */
+const IMPLIED =
+  / (The request (has no effect|takes effect all the same)|This repeats for \d+ seconds|This holds for one partition; the others succeed)\./g;
+const VARIANT = /-(persistent|partial)$/;
+
 /** A row of the catalogue, with the API whose table has it. */
 interface ApiRow extends Row {
   readonly api: string;
@@ -41,7 +49,7 @@ export function outcomesPage(): string {
   const sections = SECTIONS.map(([likelihood, heading, text]) =>
     [
       `## ${heading}\n\n${text}\n`,
-      "| Outcome | What happens | Requests | Source |",
+      "| Outcome | Requests | What happens | Source |",
       "| --- | --- | --- | --- |",
       ...linesOf(rows.filter((row) => row.likelihood === likelihood)),
       "",
@@ -50,21 +58,35 @@ export function outcomesPage(): string {
   return [INTRODUCTION, ...sections].join("\n");
 }
 
-/** Renders one line for all rows that differ only in their API and its requirements. */
+/** Renders one line for all rows that differ only in their API and its source, and below it a short one for each variant. */
 function linesOf(rows: readonly ApiRow[]): string[] {
-  const lineOf = ({ name, isFatal, description, source }: Row, requests = "") =>
-    `| \`${name}\`${isFatal === true ? " (fatal)" : ""} | ${description.replaceAll(/__\w+/g, "`$&`")} | ${requests} | ${source} |`;
-  const lines = rows.map((row) => {
-    const alike = rows.filter((other) => lineOf(other) === lineOf(row));
-    return lineOf(row, requestsOf(alike));
-  });
-  return [...new Set(lines)];
+  const textOf = (row: Row) => row.description.replaceAll(IMPLIED, "").replaceAll(/__\w+/g, "`$&`");
+  const nameOf = (row: Row) => `\`${row.name}\`${row.isFatal === true ? " (fatal)" : ""}`;
+  const sourcesOf = (some: readonly Row[]) => [...new Set(some.map(({ source }) => source))];
+  const families = Map.groupBy(rows, (row) => `${row.name.replace(VARIANT, "")} ${textOf(row)}`);
+  return [...families.values()].flatMap((family) =>
+    Array.from(Map.groupBy(family, nameOf), ([name, alike], index) =>
+      index === 0
+        ? `| ${name} | ${requestsOf(alike)} | ${textOf(family[0])} | ${sourcesOf(family).join(", ")} |`
+        : `| ${name} | ${requestsOf(alike)} | | |`,
+    ),
+  );
 }
 
 /** Lists the APIs of some rows. If that is nearly all of them, it lists the exceptions instead. */
 function requestsOf(rows: readonly ApiRow[]): string {
-  const labelsOf = ({ requirements = [] }: Row) =>
-    requirements.map(({ label }) => label).join(", ");
+  const allOf = ({ requirements = [] }: Row) => requirements.map(({ label }) => label);
+  const common = allOf(rows[0]!).filter(
+    (label) => rows.length > 2 && rows.every((row) => allOf(row).includes(label)),
+  );
+  if (common.length > 0) {
+    const rest = rows.map((row) => ({
+      ...row,
+      requirements: (row.requirements ?? []).filter(({ label }) => !common.includes(label)),
+    }));
+    return `${requestsOf(rest)}. For each: ${common.join(", ")}`;
+  }
+  const labelsOf = (row: Row) => allOf(row).join(", ");
   const absent = APIS.filter((api) => !rows.some((row) => row.api === api));
   if (absent.length > APIS.length / 4) {
     return rows
