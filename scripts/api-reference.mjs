@@ -28,8 +28,21 @@ const UNION_MEMBER = /^(?:#+ Union Members\n\n)?#+ Type Literal\n\n(`.*`)\n\n(.*
 /** TypeDoc spells out the union of an optional property. */
 const API_NAMES = /(?<=`api\?` \| )(\\\| `"\w+"` )+/g;
 
+/** The rows for the fields of a property, whose own row already has them in its type. */
+const NESTED_FIELD = /^\| `\w+\.[\w.]+\??` \|.* \| - \|\n/gm;
+
+/** The types that list only what they add to another type of the page. */
+const EXTENDED = [
+  ["RunOptions", "ClusterOptions"],
+  ["RequestFilter", "RequestMatch"],
+  ["StartOptions", "WaitOptions"],
+  ["ReadTopicOptions", "WaitOptions"],
+  ["ObserveOptions", "WaitOptions"],
+];
+
 const markdown = (await render())
   .replaceAll(REDUNDANT, "")
+  .replaceAll(NESTED_FIELD, "")
   .replaceAll(API_NAMES, "`ApiName` ")
   .replaceAll(SIGNATURE, (_, code) => `\`${oneLineOf(code)}\``)
   .replaceAll(UNION_MEMBER, "- $1: $2\n\n")
@@ -71,6 +84,7 @@ async function render() {
     const project = await application.convert();
     if (project === undefined) throw new Error("TypeDoc failed; see its errors above");
     keepOnly(project, stableNames());
+    for (const [name, base] of EXTENDED) referToBase(project, name, base);
     await application.generateOutputs(project);
     return readFileSync(join(out, "README.md"), "utf8")
       .replaceAll("__namedParameters", "options")
@@ -125,6 +139,26 @@ function keepOnly(project, rows) {
   project.groups = [...sections].map(([title, children]) =>
     Object.assign(new ReflectionGroup(title, project), { children }),
   );
+}
+
+/** Replaces the properties that a type has in common with `baseName` by a link to that type. */
+function referToBase(project, name, baseName) {
+  const [type, base] = [name, baseName].map((each) => childOf(project, each));
+  const textOf = (property) => property?.comment?.summary.map(({ text }) => text).join("");
+  const isShared = (property) => {
+    const other = base.getChildByName([property.name]);
+    return other !== undefined && textOf(other) === textOf(property);
+  };
+  const shared = type.children.filter(isShared);
+  const others = base.children.filter((each) => !shared.some(({ name: own }) => own === each.name));
+  const exceptions = others.map((each) => `\`${each.name}\``).join(", ");
+  for (const each of shared) project.removeReflection(each);
+  for (const group of type.groups)
+    group.children = group.children.filter((each) => !shared.includes(each));
+  type.comment.summary.push({
+    kind: "text",
+    text: ` It also has the properties of [${baseName}](#${baseName.toLowerCase()})${exceptions === "" ? "" : `, except ${exceptions}`}.`,
+  });
 }
 
 function childOf(parent, name) {
