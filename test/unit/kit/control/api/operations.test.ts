@@ -74,11 +74,11 @@ test.each(OPERATION_NAMES)("%s has a valid example, and describes each property"
 
 test("the reference lists the operations", () => {
   const rows = OPERATION_NAMES.map((name) => {
-    const { summary, example, allowsGet = false } = OPERATIONS[name];
+    const { example, allowsGet = false } = OPERATIONS[name];
     const input = example === undefined ? "" : `\`${JSON.stringify(example)}\``;
-    return `| \`${kebabCase(name)}\`${allowsGet ? " (also with GET)" : ""} | ${summary} | ${input} |`;
+    return `| \`${kebabCase(name)}\`${allowsGet ? " (also with GET)" : ""} | ${input} |`;
   });
-  const table = ["| Operation | Effect | Example input |", "| --- | --- | --- |", ...rows];
+  const table = ["| Operation | Example input |", "| --- | --- |", ...rows];
   const page = readFileSync(PAGE, "utf8").replace(
     GENERATED_TABLE,
     () => `\n${table.join("\n")}\n\n`,
