@@ -4,7 +4,7 @@ import { unknownName } from "../../../base/unknown-name.ts";
 import { validateTopicName } from "../../../protocol/topic-names.ts";
 import type { Coded, Fix } from "./cause.ts";
 
-/** The codes of the risks. docs/testing/verdict.md defines each. */
+/** The codes of the risks. docs/reference/verdict.md defines each. */
 export const RISK_CODES = [
   "acks-below-all",
   "single-replica",

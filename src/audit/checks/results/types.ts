@@ -125,7 +125,7 @@ export const VERDICTS = ["passed", "failed", "inconclusive"] as const;
 
 /**
  * What has become of an accepted input that has not arrived. A run with a `missing` or `stalled` input fails, and one
- * with an `undecided` input cannot pass. docs/testing/verdict.md defines each term.
+ * with an `undecided` input cannot pass. docs/reference/verdict.md defines each term.
  */
 export type AbsenceTerm = (typeof ABSENCE_TERMS)[number];
 export const ABSENCE_TERMS = [
