@@ -46,8 +46,8 @@ Each source overrides the ones before it:
 5. Dynamic configs set with \`kafka-configs --alter\`, first the cluster-wide ones and then those of the broker. They are
    stored in the cluster metadata and survive restarts. At startup the broker logs any static configs that they override.
 
-The "Update mode" column says whether a key can be set dynamically: \`cluster-wide\` for all brokers or for one,
-\`per-broker\` for one broker only, and \`read-only\` not at all. \`listeners\` and \`listener.security.protocol.map\` are
+A key can be set dynamically only if the table gives its update mode: \`cluster-wide\` for all brokers or for one, and
+\`per-broker\` for one broker only. The others are \`read-only\`. \`listeners\` and \`listener.security.protocol.map\` are
 reported as \`per-broker\`, as in Kafka, but Holdfast rejects a dynamic change of either: edit the file and restart the broker.
 
 Every broker config of Kafka 4.4 is [supported](#broker-configs), [ignored](#kafka-configs-without-effect) or
@@ -99,9 +99,20 @@ export function configurationPage(): string {
 A key takes any value of its type, unless the table limits it. A \`short\` has 16 bits, an \`int\` 32 and a \`long\` 64. A \`list\` is
 separated by commas, and has no empty items. Most defaults for topics are under [Topic configs](#topic-configs).
 
-| Key | Type | Default | Update mode | Description |
-| --- | --- | --- | --- | --- |
-${brokerConfigs.map(row).join("\n")}
+| Key | Type | Default | Description |
+| --- | --- | --- | --- |
+${brokerConfigs
+  .filter((entry) => !isGroupBound(entry))
+  .map(row)
+  .join("\n")}
+
+### Bounds for groups
+
+Each of these is the min or the max for the key without \`min.\` or \`max.\`, and for a group's override of it.
+
+| Key | Type | Default |
+| --- | --- | --- |
+${brokerConfigs.filter(isGroupBound).map(cellsOf).join("\n")}
 
 ## Topic configs
 
@@ -143,12 +154,22 @@ function keysByReason(specs: Readonly<Record<string, ConfigSpec<unknown>>>): str
   }).join("\n");
 }
 
-function row([key, spec]: [string, ConfigSpec<unknown>]): string {
-  const { type, defaultText, kafkaDefaultText, updateMode, doc } = spec;
+function isGroupBound([, { doc }]: [string, ConfigSpec<unknown>]): boolean {
+  return /^The (minimum|maximum) for \S+ and for a group's override of it\.$/.test(doc);
+}
+
+function row(entry: [string, ConfigSpec<unknown>]): string {
+  return `${cellsOf(entry)} ${entry[1].doc} |`;
+}
+
+/** Renders the cells of a broker config before its description. */
+function cellsOf([key, spec]: [string, ConfigSpec<unknown>]): string {
+  const { type, defaultText, kafkaDefaultText, updateMode } = spec;
   const ours = code(defaultText);
   const value =
     kafkaDefaultText === undefined ? ours : `${ours} (Kafka: ${code(kafkaDefaultText)})`;
-  return `| \`${key}\` | ${typeText(type)} | ${value} | ${updateMode} | ${doc} |`;
+  const mode = updateMode === "read-only" ? "" : ` (${updateMode})`;
+  return `| \`${key}\`${mode} | ${typeText(type)} | ${value} |`;
 }
 
 function topicRow(key: (typeof TOPIC_CONFIG_KEYS)[number]): string {
