@@ -13,7 +13,9 @@ const COLUMNS = PAGE.split("\n\n")
     const [header, , ...lines] = table.trim().split("\n").map(splitTableLine);
     return header!.slice(1).map((name, index) => ({
       name,
-      outcomes: lines.map(([fault, ...texts]) => [fault, texts[index]]),
+      outcomes: lines.flatMap(([faults, ...texts]) =>
+        faults!.split(", ").map((fault) => [fault, texts[index]]),
+      ),
     }));
   });
 
@@ -61,7 +63,8 @@ describe("docs/broker/durability.md", () => {
 
   test.each(ackedRows)("shows the predicted outcomes of $name", (row) => {
     const { outcomes } = DOCUMENTED.find(({ name }) => name === row.name)!;
-    expect(outcomes).toEqual(FAULT_KINDS.map((kind) => [kind, cellText({ row, kind }, "durable")]));
+    const predicted = FAULT_KINDS.map((kind) => [kind, cellText({ row, kind }, "durable")]);
+    expect(outcomes.map(String).sort()).toEqual(predicted.map(String).sort());
   });
 
   test("gives no guarantee for acks=0", () => {
