@@ -40,9 +40,13 @@ const EXTENDED = [
   ["ObserveOptions", "WaitOptions"],
 ];
 
+/** TypeDoc spells out both halves of `T | readonly T[]`. */
+const ONE_OR_MANY = /((?:\\\| `"\w+"` ?)+) \\\| readonly \( \1\)\[\]/g;
+
 const markdown = (await render())
   .replaceAll(REDUNDANT, "")
   .replaceAll(NESTED_FIELD, "")
+  .replaceAll(ONE_OR_MANY, "$1, or an array of them")
   .replaceAll(API_NAMES, "`ApiName` ")
   .replaceAll(SIGNATURE, (_, code) => `\`${oneLineOf(code)}\``)
   .replaceAll(UNION_MEMBER, "- $1: $2\n\n")

@@ -7,7 +7,7 @@ import { wrapped } from "../../support/markdown.ts";
 const PATH = "docs/reference/cli.md";
 const MARKER =
   "<!-- The rest is generated from the help by test/unit/cli/page.test.ts, with UPDATE=1. -->\n";
-const MIN_SHARED_OPTIONS = 5;
+const MIN_SHARED_OPTIONS = 3;
 
 const cell = (text: string): string => text.replaceAll("|", "\\|");
 
@@ -38,12 +38,16 @@ function optionsSection(command: Command, run: Command): string[] {
   const same = options.filter(([name, text]) => ofRun.get(name) === text);
   if (same.length < MIN_SHARED_OPTIONS) return [optionsTable(options)];
   const own = options.filter((option) => !same.includes(option));
-  const names = same.map(([name]) => `\`${name.split(" ")[0]}\``).join(", ");
+  const absent = [...ofRun].filter(([name]) => !options.some(([each]) => each === name));
+  const namesOf = (some: typeof options) =>
+    some.map(([name]) => `\`${name.split(" ")[0]}\``).join(", ");
+  const shared =
+    absent.length < same.length
+      ? `the other options of [\`run\`](#holdfast-run), except ${namesOf(absent)}`
+      : `these options of [\`run\`](#holdfast-run): ${namesOf(same)}`;
   return [
     ...(own.length === 0 ? [] : [optionsTable(own)]),
-    wrapped(
-      `It ${own.length === 0 ? "takes" : "also takes"} these options of [\`run\`](#holdfast-run): ${names}.`,
-    ),
+    wrapped(`It ${own.length === 0 ? "takes" : "also takes"} ${shared}.`),
   ];
 }
 
