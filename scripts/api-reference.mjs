@@ -43,6 +43,9 @@ const EXTENDED = [
 /** TypeDoc spells out both halves of `T | readonly T[]`. */
 const ONE_OR_MANY = /((?:\\\| `"\w+"` ?)+) \\\| readonly \( \1\)\[\]/g;
 
+/** The declaration of a union of objects, whose members follow as a list. */
+const LISTED_UNION = /^```ts\ntype [^`]*```\n\n(?=.*\n\n- `\{)/gm;
+
 const markdown = (await render())
   .replaceAll(REDUNDANT, "")
   .replaceAll(NESTED_FIELD, "")
@@ -50,6 +53,7 @@ const markdown = (await render())
   .replaceAll(API_NAMES, "`ApiName` ")
   .replaceAll(SIGNATURE, (_, code) => `\`${oneLineOf(code)}\``)
   .replaceAll(UNION_MEMBER, "- $1: $2\n\n")
+  .replaceAll(LISTED_UNION, "")
   .replaceAll(/^##### /gm, "#### ");
 const page = `${HEADER}${markdown.trimEnd()}\n`;
 if (!process.argv.includes("--check")) {

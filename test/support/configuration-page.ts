@@ -121,14 +121,20 @@ A topic that does not set a key inherits the value of the corresponding broker c
 
 | Key | Type | Default | Broker config | Description |
 | --- | --- | --- | --- | --- |
-${TOPIC_CONFIG_KEYS.map(topicRow).join("\n")}
+${TOPIC_CONFIG_KEYS.filter((key) => !hasNoEffect(key))
+  .map(topicRow)
+  .join("\n")}
+
+These have no effect:
+
+${keysByReason(TOPIC_CONFIG_KEYS.filter(hasNoEffect).map((key) => [key, TOPIC_CONFIGS[key]]))}
 
 ## Kafka configs without effect
 
 These keys are validated, reported by DescribeConfigs and can be altered as in Kafka, but they change nothing. The broker
 logs any that are set. \`bin/broker --help-config KEY\` prints a key's type, default and update mode.
 
-${keysByReason(KEYS_WITHOUT_EFFECT)}
+${keysByReason(Object.entries(KEYS_WITHOUT_EFFECT).filter(isPublic))}
 
 ## Unsupported Kafka configs
 
@@ -137,13 +143,12 @@ value other than its default, empty, \`false\` or \`0\`, with or without a \`lis
 with \`ssl.\` are rejected only if they apply to a listener that uses TLS. Otherwise they are ignored with a
 warning, like all SASL keys.
 
-${keysByReason(UNSUPPORTED_KEYS)}
+${keysByReason(Object.entries(UNSUPPORTED_KEYS).filter(isPublic))}
 `;
 }
 
 /** Renders one list item for each description, such as "No effect: REASON.", with the keys that have it. */
-function keysByReason(specs: Readonly<Record<string, ConfigSpec<unknown>>>): string {
-  const entries = Object.entries(specs).filter(isPublic);
+function keysByReason(entries: readonly (readonly [string, { doc: string }])[]): string {
   const docs = new Set(entries.map(([, { doc }]) => doc));
   return Array.from(docs, (doc) => {
     const keys = entries.filter(([, spec]) => spec.doc === doc).map(([key]) => code(key));
@@ -170,6 +175,10 @@ function cellsOf([key, spec]: [string, ConfigSpec<unknown>]): string {
     kafkaDefaultText === undefined ? ours : `${ours} (Kafka: ${code(kafkaDefaultText)})`;
   const mode = updateMode === "read-only" ? "" : ` (${updateMode})`;
   return `| \`${key}\`${mode} | ${typeText(type)} | ${value} |`;
+}
+
+function hasNoEffect(key: (typeof TOPIC_CONFIG_KEYS)[number]): boolean {
+  return TOPIC_CONFIGS[key].doc.startsWith("No effect: ");
 }
 
 function topicRow(key: (typeof TOPIC_CONFIG_KEYS)[number]): string {

@@ -8,6 +8,9 @@ const PATH = "docs/reference/cli.md";
 const MARKER =
   "<!-- The rest is generated from the help by test/unit/cli/page.test.ts, with UPDATE=1. -->\n";
 const MIN_SHARED_OPTIONS = 3;
+/** The operations behind the kit's `keepSending()` and its scenarios, which the page only names. */
+const KIT_OPERATION =
+  /^(read-(ids|groups)|\w+-traffic|keep-down|wait-for-disconnect|diagnose-\w+)$/;
 
 const cell = (text: string): string => text.replaceAll("|", "\\|");
 
@@ -56,12 +59,18 @@ function optionsTable(options: readonly [name: string, text: string][]): string 
   return ["| Option | Meaning |", "| --- | --- |", ...rows].join("\n");
 }
 
-function commandsTable(commands: readonly Command[]): string {
+function commandsTable(all: readonly Command[]): string {
+  const ofKit = all.filter((command) => KIT_OPERATION.test(command.name()));
+  const commands = all.filter((command) => !ofKit.includes(command));
+  const names = ofKit.map((command) => `\`${command.name()}\``).join(", ");
+  const note = wrapped(
+    `The kit itself uses further commands, which \`--help\` describes: ${names}.`,
+  );
   const rows = commands.map((command) => {
     const options = command.options.map(({ long }) => `\`${long}\``).join(" ");
     return `| \`${usageOf(command)}\` | ${cell(command.description())} | ${options} |`;
   });
-  return ["| Command | Effect | Options |", "| --- | --- | --- |", ...rows].join("\n");
+  return ["| Command | Effect | Options |", "| --- | --- | --- |", ...rows, "", note].join("\n");
 }
 
 function generatedPart(): string {
