@@ -11,12 +11,12 @@ const COLUMNS = PAGE.split("\n\n")
   .filter((block) => block.startsWith("| Fault |"))
   .flatMap((table) => {
     const [header, , ...lines] = table.trim().split("\n").map(splitTableLine);
-    return header!.slice(1).map((name, index) => ({
-      name,
-      outcomes: lines.flatMap(([faults, ...texts]) =>
+    return header!.slice(1).flatMap((names, index) => {
+      const outcomes = lines.flatMap(([faults, ...texts]) =>
         faults!.split(", ").map((fault) => [fault, texts[index]]),
-      ),
-    }));
+      );
+      return names.split(", ").map((name) => ({ name, outcomes }));
+    });
   });
 
 /** The table of the cells in which a weaker flush policy differs from `flush.messages=1`. */
