@@ -47,8 +47,8 @@ ${blindSectionOf(variants, scores.first)}
 run finds, drawn at random from those that had no part in choosing the set, **the set found 7**. It missed three stalls: after a backlog, a
 database outage and a record that is too large. It passed all of five correct applications.
 
-Each application had one run with the quick set, but without its steps \`leader-stays-down\`, \`leader-crash\` and \`failover-outage\`.
-No command repeats this test.
+Each application had one run with a smaller quick set, which lacked \`leader-stays-down\`, \`leader-crash\`, \`failover-outage\` and
+\`application-crash-after-early-commit\`. No command repeats this test.
 
 ## The core
 
@@ -63,17 +63,21 @@ been scored, including the misses. [Bugs in clients and frameworks](client-bugs.
 `;
 }
 
+const isQueueWorker = ({ name }: Variant): boolean => name.startsWith("queue-blind-");
+
 function blindSectionOf(variants: readonly Variant[], first: Scores["first"]): string {
   const draw = readFileSync(join(FIELD_FOLDER, "blind/round-3.md"), "utf8");
   const isLatest = ({ name }: Variant) => draw.includes(`\`${name.split("/")[0]}\``);
   const latest = totalsOf(variants.filter(isLatest), first);
+  const queues = totalsOf(variants.filter(isQueueWorker), first);
   const totals = totalsOf(
-    variants.filter((each) => !isLatest(each)),
+    variants.filter((each) => !isLatest(each) && !isQueueWorker(each)),
     first,
   );
   const rows = [
     ["Reported losses and stalls, the latest test", "Default `run`", latest["Faulty and found"]],
     ["Re-enactments of reported bugs", "Default `run`", totals["Faulty and found"]],
+    ["Planted bugs in queue workers", "Default `run`", queues["Faulty and found"]],
     ...OTHER_BLIND_TESTS,
   ];
   return `## Blind tests
@@ -88,6 +92,8 @@ ${markdownTable(["Bugs", "Command", "Found on the first try"], rows)}
 - **The re-enactments** were drawn by hash from a search of GitHub's issues. Each is a program of about 40 to 110 lines of Python with
   confluent-kafka, committed before its first run, and has a twin with the fix. Of the bugs found, ${totals["Right cause"]} had the right cause.
   Of the twins, ${totals["Correct and passed"]} passed. In all, ${totals.Missed} runs missed the bug, and ${totals["Wrong or inconclusive verdict"]} had a wrong or inconclusive verdict.
+- **The queue workers** are six share consumers, each with another mistake. Their author did not know which mistakes a run looks for.
+  Of their twins, ${queues["Correct and passed"]} passed.
 - **The bugs that need a failing dependency** were chosen for that need, and their list was committed before any run. Four use the reported
   software, and two are re-enacted. Two of the runs failed at another trigger than the reported one.
 - **The bugs that need a bad record or a backlog** were chosen in the same way. Five use the reported software, and one is re-enacted.
