@@ -178,6 +178,8 @@ async function prepareHoldfast(folders: readonly string[]): ReturnType<Prepare> 
         "controller.listener.names": "CONTROLLER",
         "controller.quorum.voters": voters.join(","),
         "offsets.topic.replication.factor": folders.length,
+        "transaction.state.log.replication.factor": folders.length,
+        "transaction.state.log.min.isr": Math.min(2, folders.length),
         "share.coordinator.state.topic.replication.factor": folders.length,
         "share.coordinator.state.topic.min.isr": Math.min(2, folders.length),
         "holdfast.cluster.id": "SG9sZGZhc3QtYmVuY2gtMQ",
