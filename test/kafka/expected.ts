@@ -239,6 +239,14 @@ export const UNRELIABLE: Readonly<Record<string, ListedTests>> = {
       "Fails at times: a producer without retries gets `NOT_LEADER_OR_FOLLOWER` while Holdfast switches a replica's log directory.",
     tests: ["PlaintextAdminIntegrationTest#testAlterReplicaLogDirs"],
   },
+  reconnectBackOff: {
+    reason:
+      "Fails at times: the test acknowledges as soon as a node has restarted. The client may still be in its reconnect back-off, and then fails that itself.",
+    tests: [
+      "ShareConsumerTest#testLeaderRestartWithoutLeadershipChangeExplicitAcknowledgementAsync",
+      "ShareConsumerTest#testLeaderRestartWithoutLeadershipChangeImplicitAcknowledgement",
+    ],
+  },
   quickReassignment: {
     reason:
       "Fails unless it outruns a reassignment, which it slows with `replica.fetch.max.bytes`. That config has no effect here.",
