@@ -8,7 +8,8 @@ import { PackedProject } from "../../support/packed-package.ts";
 // The packed declarations. The compiler fails on each `@ts-expect-error` whose next line compiles.
 
 const KIT_USAGE = `
-  import type { ApiName, Cluster, ObservedCluster, Plan } from "holdfast-kafka";
+  import { explore, run } from "holdfast-kafka";
+  import type { ApiName, Cluster, ObservedCluster, Plan, ScenarioName } from "holdfast-kafka";
 
   export const apis: ApiName[] = ${JSON.stringify(Object.values(APIS).map(({ name }) => name))};
 
@@ -32,6 +33,19 @@ const KIT_USAGE = `
     // @ts-expect-error
     await cluster.requests({ api: "Prodcue" });
   }
+
+  export async function usesRun(): Promise<void> {
+    await run({ cwd: "test", command: ["./app"] });
+    await explore({ command: ["./app"], report: "report" });
+    // @ts-expect-error
+    await explore({ cwd: "test", command: ["./app"], report: "report" });
+  }
+
+  export const scenarios: ScenarioName[] = [
+    "leader-crash",
+    // @ts-expect-error
+    "truncation",
+  ];
 
   export const steps: Plan["steps"] = [
     { trigger: { operation: "Produce" }, fault: { kind: "error", error: "NOT_ENOUGH_REPLICAS" } },

@@ -1,12 +1,11 @@
 import { readFileSync } from "node:fs";
-import { describe, expect, expectTypeOf, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { COMBINATIONS, FAULT_NAMES, STATE_NAMES } from "../../../src/faults/combinations/table.ts";
 import { parseInput } from "../../../src/kit/control/api/operations.ts";
 import {
   isCrashScenario,
   RUN_ONLY_NAMES,
   SCENARIO_NAMES,
-  type ScenarioName,
   SCENARIOS,
 } from "../../../src/faults/scenarios/table.ts";
 import { CLUSTER_FAULTS } from "../../../src/faults/table.ts";
@@ -132,7 +131,6 @@ test("a test cannot name a scenario that controls the application or its input, 
   expect(new Set([...RUN_ONLY_NAMES, ...crashes])).toEqual(
     new Set([...needingRun, "application-crash"]),
   );
-  expectTypeOf<"truncation">().not.toExtend<ScenarioName>();
 
   const page = readFileSync("docs/testing/scenarios.md", "utf8");
   const section = page.slice(page.indexOf("## Scenarios in a test"));

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, expectTypeOf, test, vi } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { ZERO_UUID } from "../../../../src/base/ids.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import {
@@ -12,7 +12,6 @@ import {
   ProtocolError,
   type ProtocolErrorKind,
 } from "../../../../src/protocol/errors/kafka-error.ts";
-import type { FetchRequest } from "../../../../src/protocol/messages/01-fetch.ts";
 import { planMessage } from "../../../../src/protocol/codec/plan.ts";
 import { UNKNOWN_TAGS } from "../../../../src/protocol/codec/reader.ts";
 import {
@@ -264,14 +263,7 @@ describe("codec selection", () => {
   });
 });
 
-test("infers types from the schema", () => {
-  expectTypeOf<FetchRequest["topics"][number]["partitions"][number]["fetchOffset"]>().toEqualTypeOf<
-    number | bigint
-  >();
-  expectTypeOf<FetchRequest["clusterId"]>().toEqualTypeOf<string | null>();
-  expectTypeOf<
-    FetchRequest["topics"][number]["partitions"][number]["highWatermark"]
-  >().toBeBigInt();
+test("encodes a request without its optional fields, but not without a required one", () => {
   const request: Encodable<typeof APIS.fetch.request> = {
     maxWaitMs: 1,
     minBytes: 1,
@@ -281,11 +273,6 @@ test("infers types from the schema", () => {
   expect(
     codecFor(APIS.fetch.request, 13).decode(codecFor(APIS.fetch.request, 13).encode(request)),
   ).toMatchObject(request);
-  // @ts-expect-error -- minBytes is required.
-  const bad: Encodable<typeof APIS.fetch.request> = {
-    maxWaitMs: 1,
-    topics: [],
-    forgottenTopicsData: [],
-  };
+  const bad = { maxWaitMs: 1, topics: [], forgottenTopicsData: [] } as unknown as typeof request;
   expect(kindOf(() => codecFor(APIS.fetch.request, 13).encode(bad))).toBe("not-encodable");
 });

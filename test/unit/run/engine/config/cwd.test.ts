@@ -25,6 +25,6 @@ test.for(["no-such-folder", "package.json"])("run() rejects the cwd %s", async (
 });
 
 test("explore() rejects cwd", async () => {
-  // @ts-expect-error: The type lacks it too.
-  await expect(explore({ cwd: "test", command })).rejects.toThrow(/cwd.* not an option/);
+  const options = { cwd: "test", command };
+  await expect(explore(options)).rejects.toThrow(/cwd.* not an option/);
 });
