@@ -18,11 +18,22 @@ interface NamedVector extends Vector {
   readonly prefixedHex?: string;
 }
 
+/** Kafka's messages that have vectors, but for which the broker needs no schema. */
+const WITHOUT_SCHEMA = new Set([
+  // The transaction index has its own codec, which disk.test.ts checks.
+  "AbortedTxn",
+  // The broker writes only tombstones for this key.
+  "ConsumerGroupPartitionMetadataValue",
+  "LegacyOffsetCommitKey",
+  "LegacyOffsetCommitValue",
+]);
+
 test.each(["headers", "consumer-protocol", "internal-records"])(
   "%s: all versions match byte for byte, with and without their prefix",
   (file) => {
     const counts = { checked: 0, rejected: 0 };
     for (const [name, vectors] of grouped(readVectors<NamedVector>(file), (one) => one.name)) {
+      if (WITHOUT_SCHEMA.has(name)) continue;
       const message = internalMessage(name);
       if (message === undefined) throw new Error(`The internal message ${name} has no schema`);
       counts.rejected += checkVectors(message, vectors);

@@ -33,20 +33,6 @@ export const consumerGroupPartitionMetadataKey = message(
   { groupId: string() },
 );
 
-/** Kafka's ConsumerGroupPartitionMetadataValue. */
-export const consumerGroupPartitionMetadataValue = message(
-  "ConsumerGroupPartitionMetadataValue",
-  { apiKey: 4, versions: "0", flexible: "0+" },
-  {
-    topics: array({
-      topicId: uuid(),
-      topicName: string(),
-      numPartitions: int32(),
-      partitionMetadata: array({ partition: int32(), racks: array(string()) }),
-    }),
-  },
-);
-
 /** Kafka's ConsumerGroupMemberMetadataKey. */
 export const consumerGroupMemberMetadataKey = message(
   "ConsumerGroupMemberMetadataKey",

@@ -20,17 +20,3 @@ export const offsetCommitValue = message(
     topicId: uuid({ versions: "4+", ignorable: true, tag: 0 }),
   },
 );
-
-/** Kafka's LegacyOffsetCommitKey. */
-export const legacyOffsetCommitKey = message(
-  "LegacyOffsetCommitKey",
-  { apiKey: 0, versions: "0" },
-  { group: string(), topic: string(), partition: int32() },
-);
-
-/** Kafka's LegacyOffsetCommitValue. */
-export const legacyOffsetCommitValue = message(
-  "LegacyOffsetCommitValue",
-  { apiKey: 0, versions: "0" },
-  { offset: wideInt64(), metadata: string(), commitTimestamp: int64() },
-);

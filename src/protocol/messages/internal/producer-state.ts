@@ -30,10 +30,3 @@ export const producerSnapshot = message(
 );
 
 export type ProducerSnapshot = Infer<typeof producerSnapshot>;
-
-/** Kafka's AbortedTxn. */
-export const abortedTxn = message(
-  "AbortedTxn",
-  { versions: "0" },
-  { producerId: int64(), firstOffset: int64(), lastOffset: int64(), lastStableOffset: int64() },
-);
