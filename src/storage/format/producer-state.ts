@@ -127,10 +127,6 @@ export class ProducerState {
   /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
   #unreplicated: TransactionRange[] = [];
 
-  get producerCount(): number {
-    return this.#producers.size;
-  }
-
   /**
    * The largest producer id seen in this log, or -1. Implausibly large ids are ignored: new ids are
    * allocated above this value, so a single forged batch could exhaust them.

@@ -122,10 +122,6 @@ export class SegmentIndexes {
     this.#bytesSinceEntry = older.#bytesSinceEntry;
   }
 
-  get unstoredBytes(): number {
-    return this.offsets.bytes.unstoredBytes + this.times.bytes.unstoredBytes;
-  }
-
   /**
    * Writes the unwritten entries to the index files. With `isFinal`, the files are created even if
    * empty and are truncated to size. With `isSynced`, they are fsynced: the recovery point may pass

@@ -120,7 +120,7 @@ describe("ProducerState.check", () => {
     const state = stateAfter({ sequence: 0 });
     expect(state.check(batchOf(1), CLIENT)).toBeNull();
     state.update(batchOf(1), 0, 0);
-    expect(state.producerCount).toBe(1);
+    expect(state.statusOf(-1)).toBeNull();
   });
 });
 
