@@ -2,7 +2,7 @@
 # See docs/broker/docker.md for how to configure the image.
 
 # Install the dependencies before copying the sources, so that a source change reuses this layer.
-FROM node:26-bookworm-slim AS build
+FROM node:26-trixie-slim AS build
 WORKDIR /opt/holdfast
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
@@ -16,19 +16,21 @@ RUN npm run bundle && node scripts/copy-external-packages.mjs /opt/external \
   && npx esbuild scripts/environment-configs.mjs --bundle --platform=node --log-level=warning --outfile=/opt/environment-configs.cjs
 
 # The jars of Kafka's tools. This stage has only the bundled downloader, so other changes of the sources reuse it.
-FROM node:26-bookworm-slim AS jars
+FROM node:26-trixie-slim AS jars
 COPY --from=build /opt/download.cjs /opt/
 ARG HOLDFAST_MAVEN_MIRROR
 RUN node /opt/download.cjs /opt/kafka/libs
 
 # A Java runtime with the modules that Kafka's tools use. The broker does not need it.
-FROM node:26-bookworm-slim AS java
+FROM node:26-trixie-slim AS java
 # The JDK's installer needs a folder for manual pages, which the slim image lacks. jlink needs objcopy, from binutils.
 RUN mkdir -p /usr/share/man/man1 \
   && apt-get update -qq \
-  && apt-get install -y -qq --no-install-recommends openjdk-17-jdk-headless binutils
-RUN jlink --output /opt/java --strip-debug --no-man-pages --no-header-files --compress 2 --add-modules \
-  java.base,java.logging,java.management,java.naming,java.security.jgss,java.security.sasl,java.xml,jdk.crypto.ec,jdk.unsupported
+  && apt-get install -y -qq --no-install-recommends openjdk-25-jdk-headless binutils
+# Debian's modules contain 700 MB of debug symbols in separate files, which --strip-debug keeps.
+RUN jlink --output /opt/java --strip-debug --exclude-files '**.debuginfo' \
+  --no-man-pages --no-header-files --compress zip-6 --add-modules \
+  java.base,java.logging,java.management,java.naming,java.security.jgss,java.security.sasl,java.xml,jdk.unsupported
 
 # The runtime and the jars together, with an archive of classes and with their licenses.
 FROM java AS tools
@@ -44,7 +46,7 @@ COPY docker/licenses/jars.json docker/licenses/
 COPY --from=tools /usr/share/doc/holdfast/java/VERSION /opt/java-version
 RUN node scripts/image-sbom.mjs "$(cat /opt/java-version)" > sbom.cdx.json
 
-FROM node:26-bookworm-slim
+FROM node:26-trixie-slim
 # The licenses are those in sbom.cdx.json. Debian's packages have theirs in /usr/share/doc.
 LABEL org.opencontainers.image.title="Holdfast" \
       org.opencontainers.image.description="A replicated log broker that speaks the Kafka protocol, made for testing durability" \

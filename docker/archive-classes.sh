@@ -14,4 +14,6 @@ java -cp "$jars" kafka.Kafka "$1" >/dev/null 2>&1 &
   --bootstrap-server localhost:9092 --create --topic training 2>/tmp/log || { tail /tmp/log >&2 && exit 1; }
 kill -9 $!
 
-/opt/java/bin/java -Xshare:dump -XX:+UseSerialGC -XX:SharedClassListFile=/tmp/classes -cp "$jars" >/dev/null
+# The JVM uses the whole archive only if it has the same native access as in kafka/jvm.options.
+/opt/java/bin/java -Xshare:dump -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED \
+  -XX:SharedClassListFile=/tmp/classes -cp "$jars" >/dev/null

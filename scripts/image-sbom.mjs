@@ -1,5 +1,5 @@
 // node scripts/image-sbom.mjs VERSION: prints the software bill of materials of the Docker image, as CycloneDX.
-// VERSION is that of Debian's package openjdk-17, from which the image's Java runtime is made.
+// VERSION is that of Debian's package openjdk-25, from which the image's Java runtime is made.
 import { Enums, Models } from "@cyclonedx/cyclonedx-library";
 import { PackageURL } from "packageurl-js";
 import JAR_LICENSES from "../docker/licenses/jars.json" with { type: "json" };
@@ -20,7 +20,7 @@ function jarComponent([path, sha256]) {
 }
 
 function javaComponent(version) {
-  const name = "openjdk-17";
+  const name = "openjdk-25";
   const component = new Models.Component(Enums.ComponentType.Platform, name, { version });
   component.licenses.add(licenses.makeFromString("GPL-2.0-only WITH Classpath-exception-2.0"));
   return identified(component, new PackageURL("deb", "debian", name, version, { arch: "source" }));

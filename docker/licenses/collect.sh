@@ -23,13 +23,13 @@ for jar in "$libs"/*.jar; do
   fi
 done
 
-package=openjdk-17-jre-headless
+package=openjdk-25-jre-headless
 version=$(dpkg-query --show --showformat '${source:Version}' $package)
 mkdir "$output/java"
 cp "/usr/share/doc/$package/copyright" "$output/java"
 ln -s /opt/java/legal /usr/share/common-licenses/GPL-2 "$output/java"
 echo "$version" >"$output/java/VERSION"
 cat >"$output/java/SOURCE" <<END
-/opt/java was made with jlink from the unmodified modules of Debian's package openjdk-17, version $version.
-Its source code, with Debian's patches and build scripts, is at https://snapshot.debian.org/package/openjdk-17/$version/
+/opt/java was made with jlink from the unmodified modules of Debian's package openjdk-25, version $version.
+Its source code, with Debian's patches and build scripts, is at https://snapshot.debian.org/package/openjdk-25/$version/
 END

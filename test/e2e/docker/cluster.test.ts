@@ -27,7 +27,7 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
         expectOrders(
           docker(
             ...["run", "--rm", "--network", name, "--volume", `${process.cwd()}:/holdfast:ro`],
-            ...["--workdir", "/holdfast", "node:26-bookworm-slim", "node", ...EXAMPLE, ...inside],
+            ...["--workdir", "/holdfast", "node:26-trixie-slim", "node", ...EXAMPLE, ...inside],
           ),
         ),
       ]);

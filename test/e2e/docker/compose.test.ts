@@ -260,7 +260,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
   });
 
   test("a second file adds a job, and a client that is not recognized", async ({ folder }) => {
-    const common = { image: "node:26-bookworm-slim", extra_hosts: ["other:127.0.0.1"] };
+    const common = { image: "node:26-trixie-slim", extra_hosts: ["other:127.0.0.1"] };
     const connect = "net.connect(29092, 'events').on('connect', process.exit)";
     const services = {
       seed: {
@@ -303,7 +303,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
   }) => {
     const [port = 0] = await freePorts(1);
     const node = (script: string) => ({
-      image: "node:26-bookworm-slim",
+      image: "node:26-trixie-slim",
       init: true,
       command: ["node", "-e", script],
     });
@@ -414,7 +414,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     const services = {
       worker: { environment: { STORE: "http://ledger/" }, depends_on: ["ledger"] },
       ledger: {
-        image: "node:26-bookworm-slim",
+        image: "node:26-trixie-slim",
         init: true,
         command: "node /ledger.mjs",
         volumes: [`${resolve("test/e2e/docker/shop/ledger.js")}:/ledger.mjs:ro`],
@@ -453,7 +453,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
   test("goes on without the optional dependencies that are inactive or fail", async ({
     folder,
   }) => {
-    const common = { image: "node:26-bookworm-slim", command: "sleep infinity", init: true };
+    const common = { image: "node:26-trixie-slim", command: "sleep infinity", init: true };
     const optional = (condition: string) => ({ condition, required: false });
     const services = {
       tracing: { ...common, profiles: ["debug"] },

@@ -48,7 +48,7 @@ describe.skipIf(inject("dockerProblem") !== "")("the image's licenses", () => {
   test("the SBOM lists the image's Java, its Node and the npm packages", async () => {
     const versions = new Map(components.map(({ name, version }) => [name, version]));
     const [, java] = /^openjdk (\S+)/.exec(await inImage("java --version"))!;
-    expect(versions.get("openjdk-17")?.split("+")[0]).toBe(java);
+    expect(versions.get("openjdk-25")?.split("+")[0]).toBe(java);
     expect(versions.get("node")).toBe(await inImage("node -p process.versions.node"));
     expect([...versions.keys()]).toEqual(expect.arrayContaining(["fastify", "lz4-napi"]));
   });
@@ -78,7 +78,7 @@ describe.skipIf(inject("dockerProblem") !== "")("the image's licenses", () => {
     ["java/copyright", "Classpath"],
     ["java/GPL-2", "GNU GENERAL PUBLIC LICENSE"],
     ["java/legal/java.base/icu.md", "Unicode"],
-    ["java/SOURCE", "/openjdk-17/17."],
+    ["java/SOURCE", "/openjdk-25/25."],
   ] as const)("%s is readable", async ([path, text]) => {
     expect(await inImage(`cat ${DOC}/${path}`)).toContain(text);
   });

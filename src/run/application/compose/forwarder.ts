@@ -15,7 +15,7 @@ import { docker, lastLinesOf } from "./docker.ts";
 import type { Accepted, ForwarderRequest } from "./forwarder-main.ts";
 
 /** An official image, for amd64 and arm64. */
-const DEFAULT_IMAGE = "node:26-bookworm-slim";
+const DEFAULT_IMAGE = "node:26-trixie-slim";
 const IMAGE_VARIABLE = "HOLDFAST_FORWARDER_IMAGE";
 const CONTAINER_FLAGS = [
   "--interactive",

@@ -1,4 +1,4 @@
-FROM node:26-bookworm-slim
+FROM node:26-trixie-slim
 WORKDIR /app
 RUN npm install --no-audit --no-fund pg@8.23.1
 COPY api.js api.mjs

@@ -39,7 +39,7 @@ services:
     networks: [backend]
 
   store:
-    image: node:26-bookworm-slim
+    image: node:26-trixie-slim
     container_name: ${SHOP}-store
     command: sleep infinity
     init: true
