@@ -14,11 +14,11 @@ services:
       kafka: { condition: service_healthy }
 
   db:
-    image: postgres:15-bookworm
+    image: postgres:18-trixie
     environment:
       POSTGRES_PASSWORD: example
     volumes:
-      - db-data:/var/lib/postgresql/data
+      - db-data:/var/lib/postgresql
       - ./schema.sql:/docker-entrypoint-initdb.d/schema.sql
     healthcheck:
       test: pg_isready -h localhost -U postgres
@@ -26,7 +26,7 @@ services:
       retries: 60
 
   kafka:
-    image: apache/kafka:4.1.0
+    image: apache/kafka:4.4.0
     ports: ["127.0.0.1:9092:9092"]
     environment:
       KAFKA_NODE_ID: 1

@@ -114,7 +114,7 @@ describe.skipIf(isSkipped)("the example under the default faults", () => {
       kafka: { ports: [`${kafkaPort}:9092`] },
       // No service depends on it, and it calls a port that the run has moved.
       migrate: {
-        image: "postgres:15-bookworm",
+        image: "postgres:18-trixie",
         entrypoint: ["psql", `postgres://postgres:example@host.docker.internal:${dbPort}`],
         command: ["-c", "select pg_sleep(5); create table archive (id bigint primary key)"],
         extra_hosts: ["host.docker.internal:host-gateway"],

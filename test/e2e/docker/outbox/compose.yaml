@@ -28,7 +28,7 @@ services:
     depends_on: [db, kafka]
 
   db:
-    image: postgres:15-bookworm
+    image: postgres:18-trixie
     ports: ["5432:5432"]
     environment:
       POSTGRES_PASSWORD: example
@@ -40,7 +40,7 @@ services:
       retries: 60
 
   kafka:
-    image: apache/kafka:4.1.0
+    image: apache/kafka:4.4.0
     ports: ["9092:9092"]
     environment:
       KAFKA_NODE_ID: 1
