@@ -84,12 +84,12 @@ services:
       KAFKA_ADVERTISED_LISTENERS: OUTSIDE://127.0.0.1:9292,INSIDE://node-3:19092
   prometheus:
     profiles: [monitoring]
-    image: prom/prometheus:v3.5.0
+    image: prom/prometheus:v3.17.1
     ports: ["127.0.0.1:9090:9090"]
     volumes: ["../config/monitoring:/etc/prometheus:ro"]
   grafana:
     profiles: [monitoring]
-    image: grafana/grafana:12.1.0
+    image: grafana/grafana:13.2.3
     depends_on: [prometheus]
     ports: ["127.0.0.1:3000:3000"]
     volumes:
