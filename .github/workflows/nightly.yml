@@ -23,7 +23,7 @@ env:
 jobs:
   # The jobs are defined in test/tiers/jobs.ts.
   list:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 10
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
@@ -45,7 +45,7 @@ jobs:
   run:
     name: ${{ matrix.job }}
     needs: list
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     # The runner stops a job after 300 minutes. The rest is for the installation and the upload.
     timeout-minutes: 320
     strategy:

@@ -7,6 +7,7 @@ release=$(. /etc/os-release && echo "$ID $VERSION_ID")
 case $release in
   "debian 12") version=8.2302.0 ;;
   "ubuntu 24.04") version=8.2312.0 ;;
+  "ubuntu 26.04") version=8.2512.0 ;;
   *) echo "No version of rsyslog is pinned for $release. Add one to $0." >&2 && exit 1 ;;
 esac
 packages=("rsyslog=$version-*" "rsyslog-kafka=$version-*" libestr0 libfastjson4 liblognorm5 librdkafka1)

@@ -4,10 +4,10 @@ source scripts/release/common.sh
 
 # A platform is released only if its artifacts pass their tests on it. Only a required platform stops the release.
 platforms='[
-  { "platform": "linux-x64", "runner": "ubuntu-24.04", "required": true },
-  { "platform": "linux-arm64", "runner": "ubuntu-24.04-arm" },
-  { "platform": "darwin-x64", "runner": "macos-15-intel" },
-  { "platform": "darwin-arm64", "runner": "macos-15" }
+  { "platform": "linux-x64", "runner": "ubuntu-26.04", "required": true },
+  { "platform": "linux-arm64", "runner": "ubuntu-26.04-arm" },
+  { "platform": "darwin-x64", "runner": "macos-26-intel" },
+  { "platform": "darwin-arm64", "runner": "macos-26" }
 ]'
 
 echo "targets=${targets[*]}"
