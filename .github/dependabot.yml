@@ -54,6 +54,14 @@ updates:
       # The image has the same LTS line of Node as the other artifacts (scripts/with-node.sh).
       - { dependency-name: node, update-types: ["version-update:semver-major"] }
 
+  - package-ecosystem: docker-compose
+    directories: [/docker, /examples/compose]
+    schedule: { interval: weekly }
+    commit-message: { prefix: build, include: scope }
+    ignore:
+      # The Compose file builds this image from the repository.
+      - dependency-name: holdfast
+
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/*]
     schedule: { interval: weekly }
