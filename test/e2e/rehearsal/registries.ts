@@ -10,7 +10,7 @@ import { createPortal } from "./portal.ts";
 
 /** The folder into which install-tools.sh installs. */
 export const TOOLS = join(PEERS_FOLDER, "rehearsal");
-const VERDACCIO = "verdaccio@6.8.0";
+const VERDACCIO = "verdaccio@6.10.4";
 const USERNAME = "owner";
 const PASSWORD = "rehearsal";
 const PASSWORD_BCRYPT = "$2b$04$bnlPgtnM5RbS/LHrTPWuYOidAxYnUEx4oGYsLla8T2aPb4SSvO7ZK";
