@@ -17,10 +17,17 @@ import {
   LEAVE_GROUP,
   OFFSET_COMMIT,
   OFFSET_FETCH,
+  SHARE_GROUP_HEARTBEAT,
   SYNC_GROUP,
   TXN_OFFSET_COMMIT,
 } from "./groups.ts";
-import { FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH, PRODUCE } from "./partitions.ts";
+import {
+  FETCH,
+  LIST_OFFSETS,
+  OFFSET_FOR_LEADER_EPOCH,
+  PRODUCE,
+  SHARE_SESSION,
+} from "./partitions.ts";
 import { type Row, stepOf } from "./rows.ts";
 import {
   ADD_OFFSETS_TO_TXN,
@@ -48,6 +55,8 @@ export const CATALOGUE: Readonly<Record<TriggerApi, readonly Row[]>> = {
   Fetch: FETCH,
   ListOffsets: LIST_OFFSETS,
   OffsetForLeaderEpoch: OFFSET_FOR_LEADER_EPOCH,
+  ShareFetch: SHARE_SESSION,
+  ShareAcknowledge: SHARE_SESSION,
   ApiVersions: CONNECTION_SETUP,
   SaslHandshake: CONNECTION_SETUP,
   SaslAuthenticate: CONNECTION_SETUP,
@@ -58,6 +67,7 @@ export const CATALOGUE: Readonly<Record<TriggerApi, readonly Row[]>> = {
   Heartbeat: HEARTBEAT,
   LeaveGroup: LEAVE_GROUP,
   ConsumerGroupHeartbeat: CONSUMER_GROUP_HEARTBEAT,
+  ShareGroupHeartbeat: SHARE_GROUP_HEARTBEAT,
   OffsetCommit: OFFSET_COMMIT,
   OffsetFetch: OFFSET_FETCH,
   InitProducerId: INIT_PRODUCER_ID,

@@ -201,6 +201,8 @@ export const LEAVE_GROUP: readonly Row[] = [
   SILENT_CONNECTION,
 ];
 
+export const SHARE_GROUP_HEARTBEAT: readonly Row[] = [...FAILOVER, REBALANCE, SLOW_RESPONSE];
+
 export const CONSUMER_GROUP_HEARTBEAT: readonly Row[] = [
   ...FAILOVER,
   ...SLOW_LOAD,

@@ -160,6 +160,15 @@ export const FETCH: readonly Row[] = [
   SERVER_ERROR,
 ];
 
+/** For ShareFetch and ShareAcknowledge. A fault that persists is left out, because it could use up a record's deliveries. */
+export const SHARE_SESSION: readonly Row[] = [
+  LOST_REQUEST,
+  LOST_RESPONSE,
+  LEADER_MOVED,
+  rejected(NOT_LEADER),
+  SLOW_RESPONSE,
+];
+
 export const LIST_OFFSETS: readonly Row[] = [
   LOST_REQUEST,
   LEADER_MOVED,
