@@ -114,23 +114,36 @@ test("the manual shows the example's files", () => {
   expect(file("holdfast.yaml").trim()).toBe(blocks[1]!.text.trim());
 });
 
+const FIXED = { "        return AcknowledgeType.RELEASE  # The bug\n": "" };
+
 test.for([
-  ["loses the orders that it releases", {}, ["exhausted-after-error"]],
-  ["passes without its bug", { "        return AcknowledgeType.RELEASE  # The bug\n": "" }, []],
-] as const)("the manual's worker %s", { timeout: 180_000 }, async ([, edits, causes]) => {
-  const source = edited(readFileSync("examples/queue-worker/worker.py", "utf8"), edits);
-  const { verdict, findings } = await run({
-    command: [PYTHON, "-c", source],
-    topics: { orders: { partitions: 3 }, invoices: { partitions: 3 } },
-    groups: { billing: { config: EARLIEST } },
-    feed: "topic:orders",
-    expect: ["topic:invoices"],
-    faults: ["write-rejection"],
-    ...(causes.length > 0 && { recoveryTimeoutMs: 10_000 }),
-  });
-  const errors = findings.filter(({ severity }) => severity === "error");
-  expect([verdict, [...new Set(errors.map(({ causeCode }) => causeCode))]]).toEqual([
-    causes.length > 0 ? "failed" : "passed",
-    causes,
-  ]);
-});
+  [
+    "loses the orders that it releases",
+    {},
+    EARLIEST,
+    ["write-rejection"],
+    ["exhausted-after-error"],
+  ],
+  ["passes without its bug", FIXED, EARLIEST, ["write-rejection", "recreated-topic"], []],
+  ["skips orders if its group starts at the end", FIXED, {}, ["recreated-topic"], ["reset-to-end"]],
+] as const)(
+  "the manual's worker %s",
+  { timeout: 180_000 },
+  async ([, edits, config, faults, causes]) => {
+    const source = edited(readFileSync("examples/queue-worker/worker.py", "utf8"), edits);
+    const { verdict, findings } = await run({
+      command: [PYTHON, "-c", source],
+      topics: { orders: { partitions: 3 }, invoices: { partitions: 3 } },
+      groups: { billing: { config } },
+      feed: "topic:orders",
+      expect: ["topic:invoices"],
+      faults,
+      ...(causes.length > 0 && { recoveryTimeoutMs: 10_000 }),
+    });
+    const errors = findings.filter(({ severity }) => severity === "error");
+    expect([verdict, [...new Set(errors.map(({ causeCode }) => causeCode))]]).toEqual([
+      causes.length > 0 ? "failed" : "passed",
+      causes,
+    ]);
+  },
+);

@@ -13,7 +13,7 @@ variants:
       The broker does not persist an acquisition, so after a restart or a change of leader a job that was
       written but not yet acknowledged comes again with the count 1. A stalled worker also writes its first
       delivery after the lock has expired and another worker has done the job.
-    causeCodes: []
+    causeCodes: [repeated-after-leader-change, repeated-after-lock-expiry]
   fixed:
     verdict: passed
     note: It always looks for an earlier row.

@@ -10,7 +10,7 @@ variants:
     cause: >-
       It hands jobs to a thread pool and polls again. In the default implicit mode that poll accepts them
       while they still wait or run, so a kill loses them. A graceful stop drains the pool and loses nothing.
-    causeCodes: []
+    causeCodes: [exited-after-commit]
   fixed:
     verdict: passed
     note: It waits for the jobs of one poll before the next.

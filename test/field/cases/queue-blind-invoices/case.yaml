@@ -11,7 +11,7 @@ variants:
     cause: >-
       A job whose write fails is released, like a RabbitMQ nack with requeue, and comes back a second
       later. A database outage of several seconds uses up its five deliveries, and the broker archives it.
-    causeCodes: []
+    causeCodes: [exhausted-after-error]
   fixed:
     verdict: passed
     note: It keeps the job and retries the write, so an outage costs at most one delivery for each lock that expires.

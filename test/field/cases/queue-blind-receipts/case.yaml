@@ -10,7 +10,7 @@ variants:
     cause: >-
       It takes the return of flush() for success, and only logs a failed delivery report. If a partition of the
       output refuses a write or is unavailable for ten seconds, the receipt is dropped and its job is accepted.
-    causeCodes: []
+    causeCodes: [committed-after-error]
   fixed:
     verdict: passed
     note: It sends the undelivered receipts again, and accepts only jobs whose receipt was delivered.

@@ -11,7 +11,7 @@ variants:
     cause: >-
       A job whose write fails is left unacknowledged, to come back as after the visibility timeout of SQS.
       But franz-go accepts every unacknowledged record at the next poll, so one failed write loses the job.
-    causeCodes: []
+    causeCodes: [committed-after-error]
   fixed:
     verdict: passed
     note: It retries the write until it succeeds, and releases the job if the worker stops first.

@@ -12,7 +12,7 @@ variants:
       Every error that leaves the retry loop counts as permanent. SIGTERM cancels the context of the calls, so a
       graceful stop rejects the job in progress and the rest of its poll. It needs a stop while the worker holds
       jobs, as with a backlog or a slow or unavailable partner. A kill loses nothing.
-    causeCodes: []
+    causeCodes: [rejected-after-error]
   fixed:
     verdict: passed
     note: It rejects only invalid records, and releases the jobs that a stop interrupts.

@@ -55,9 +55,8 @@ variants:
     harm: [missing]
     cause: The group has the default share.auto.offset.reset=latest, so it skips the first records of a topic that is created again.
     causeCodes: [reset-to-end]
-    note: No default step fails, because a share group reads an added partition from its beginning (KAFKA-20742).
+    note: It needs `--faults recreated-topic`. No default step fails, because a share group reads an added partition from its beginning (KAFKA-20742).
     description:
-      faults: [recreated-topic]
       group:
         workers:
           config:

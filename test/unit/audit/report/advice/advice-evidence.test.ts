@@ -40,7 +40,6 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   "finish-within-lock": "queue-java/outlasts-lock",
   "flush-on-exit": "shutdown-without-flush/buggy",
   fsync: "no-fsync",
-  "group-earliest": "queue-python/starts-at-end",
   "handle-tombstones": "warehouse/stops-at-invalid",
   idempotence: "no-idempotence",
   "idempotent-sink": "payments/no-idempotency-key",
@@ -79,6 +78,7 @@ const SHOWN_IN_TEST = {
   "wait-for-each-send": "examples/kill-tests/idempotence.test.js",
   "stable-group": "test/e2e/run/group-causes.test.ts",
   "group-per-subscription": "test/e2e/run/group-causes.test.ts",
+  "group-earliest": "test/e2e/audit/share-groups.test.ts",
   "group-read-committed": "test/e2e/audit/share-groups.test.ts",
   "keep-records": "test/e2e/kit/traffic-causes.test.ts",
 };
