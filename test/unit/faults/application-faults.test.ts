@@ -38,7 +38,7 @@ test.for<[string, TriggerApi[], string]>([
   [
     "application-freeze",
     ["Heartbeat"],
-    "application-freeze of worker#2 | SIGSTOP | expire 40000 | release all | wait for billing",
+    "application-freeze of worker#2 | SIGSTOP | expire 40000 | release all | wait for billing | [] for 1500 ms",
   ],
 ])("%s at %j hits the sender, and ends when it runs again", async ([name, requests, calls]) => {
   const target = new FakeTarget(requests);
