@@ -30,8 +30,8 @@ def handle(message):
     except KeyError, TypeError, ValueError:
         return AcknowledgeType.REJECT
     while not write_invoice(order_id):
-        time.sleep(0.1)
         return AcknowledgeType.RELEASE  # The bug
+        time.sleep(0.1)
     return AcknowledgeType.ACCEPT
 
 
