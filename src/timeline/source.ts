@@ -54,9 +54,7 @@ export interface AuditSource {
   readonly finalLogs: readonly FinalLog[];
   /** Whether the timeline ends before its audit, as after a kill of the run. It then has no final logs. */
   readonly isCutShort?: boolean | undefined;
-  /** `finalLogs` with those of the topics that the audit is not about, if there are any. */
-  readonly allLogs?: readonly FinalLog[] | undefined;
-  /** Whether `topics` has only those that clients have used. */
+  /** Whether `topics` has only those that clients have used, or that the audit is about. */
   readonly hasOnlySomeTopics?: boolean | undefined;
   /** Whether `finalLogs` lacks a log that could not be read. */
   readonly hasMissingLogs?: boolean | undefined;

@@ -18,7 +18,7 @@ export function filterTopics(
   return {
     ...source,
     topics,
-    allLogs: source.allLogs ?? source.finalLogs,
+    hasOnlySomeTopics: true,
     partitionStates: source.partitionStates.filter(isNamed),
     finalLogs: source.finalLogs.filter(isNamed),
     traffics: source.traffics

@@ -20,10 +20,15 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-async function startQueue(name: string, style: string, config: Record<string, string | number>) {
-  await cluster.createTopic(name, { partitions: 1 });
-  await cluster.configureGroup(name, config);
-  return { send: await senderTo(cluster, name), ...startWorker(cluster, name, style) };
+async function startQueue(
+  name: string,
+  style: string,
+  config: Record<string, string | number>,
+  on = cluster,
+) {
+  await on.createTopic(name, { partitions: 1 });
+  await on.configureGroup(name, config);
+  return { send: await senderTo(on, name), ...startWorker(on, name, style) };
 }
 
 /** Resolves with the message of the matcher, or with null if it passes. */
@@ -56,18 +61,19 @@ test("implicit acknowledgement accepts a record whose write has failed", async (
 test.for([
   ["copied", true, []],
   ["bare", false, ["dropped-at-limit"]],
-] as const)("a dead letter that is %s", async ([kind, copies, codes]) => {
-  const [name, letters] = [`jobs-${kind}`, `dlq.${kind}`];
-  await cluster.createTopic(letters, { config: { "errors.deadletterqueue.group.enable": true } });
-  const { send } = await startQueue(name, "release", {
+] as const)("a dead letter that is %s", async ([, copies, codes]) => {
+  // An audit of only some topics does not read the dead letters.
+  await using own = await startCluster({ nodes: 1, profile: "durable" });
+  await own.createTopic("dlq.jobs", { config: { "errors.deadletterqueue.group.enable": true } });
+  const config = {
     ...EARLIEST,
-    "errors.deadletterqueue.topic.name": letters,
+    "errors.deadletterqueue.topic.name": "dlq.jobs",
     "errors.deadletterqueue.copy.record.enable": String(copies),
-  });
-  await send("7");
-  await expect.poll(() => cluster.readTopic(letters), SLOW).toHaveLength(1);
-  const { doubts } = await cluster.audit({ topics: [name] });
-  expect(doubts.map(({ code }) => code)).toEqual(codes);
+  };
+  const { send } = await startQueue("jobs", "release", config, own);
+  await send("1");
+  await expect.poll(() => own.readTopic("dlq.jobs"), SLOW).toHaveLength(1);
+  expect((await own.audit()).doubts.map(({ code }) => code)).toEqual(codes);
 });
 
 test("a job that outlasts its lock is repeated, unless the lock is longer", async () => {

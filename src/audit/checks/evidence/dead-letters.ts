@@ -1,6 +1,6 @@
 import { decompressSync } from "../../../protocol/records/compression.ts";
 import { batchBody, iterateBatchRecords } from "../../../protocol/records/record.ts";
-import type { AuditSource, FinalLog } from "../../../timeline/source.ts";
+import type { AuditSource } from "../../../timeline/source.ts";
 import type { QueueFacts } from "../results/non-delivery.ts";
 import type { Copy } from "./histories.ts";
 import { MAX_DECOMPRESSED_BYTES } from "./identity.ts";
@@ -22,22 +22,17 @@ export class DeadLetters {
 
   /** Returns what a dead-letter topic has of a record. The first call for a topic reads its logs. */
   stateOf(topic: string, group: string, { log, offset }: Copy): State {
-    const { hasOnlySomeTopics, hasMissingLogs } = this.#source;
+    const { finalLogs, hasOnlySomeTopics, hasMissingLogs } = this.#source;
     const states = this.#states.getOrInsertComputed(topic, () => this.#read(topic));
     const isWhole = hasOnlySomeTopics !== true && hasMissingLogs !== true;
-    const isTrimmed = this.#logsOf(topic).some((each) => each.logStartOffset > 0);
+    const isTrimmed = finalLogs.some((each) => each.topic === topic && each.logStartOffset > 0);
     const state = states.get([group, log.topic, log.partition, offset].join());
     return state ?? (isWhole && !isTrimmed ? "not-written" : "unknown");
   }
 
-  #logsOf(topic: string): FinalLog[] {
-    const { finalLogs, allLogs = finalLogs } = this.#source;
-    return allLogs.filter((each) => each.topic === topic);
-  }
-
   #read(topic: string): Map<string, State> {
     const states = new Map<string, State>();
-    for (const log of this.#logsOf(topic)) {
+    for (const log of this.#source.finalLogs.filter((each) => each.topic === topic)) {
       for (const { batch } of log.batches()) {
         const { type, body } = batchBody(batch, 0);
         const records = decompressSync(type, body, MAX_DECOMPRESSED_BYTES);
