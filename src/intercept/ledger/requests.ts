@@ -326,7 +326,7 @@ function describeHeartbeat(
   };
 }
 
-/** Leaves out the further configs that a host's object may have. */
+/** Picks the group configs that the ledger stores. A broker passes an object with all of them. */
 export function recordedOf(rules: ShareRules): ShareRules {
   const { lockDurationMs, deliveryCountLimit, autoOffsetReset, deadLetterTopic } = rules;
   return { lockDurationMs, deliveryCountLimit, autoOffsetReset, deadLetterTopic };

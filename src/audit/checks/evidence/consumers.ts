@@ -385,7 +385,7 @@ export class Consumers {
     group.lastDeliveredOffset = Math.max(group.lastDeliveredOffset, lastOffset);
   }
 
-  /** A share group that jumps ahead under `latest` has done what a consumer's lookup of the end does. */
+  /** Reads a share group's delivery. Under `latest`, a gap before it counts as a lookup of the log's end, as by ListOffsets. */
   #readAcquisition(event: FetchEvent, fetched: FetchedPartition): void {
     const { share, clientId, timeMs } = event;
     const log = this.#logs.of(fetched);

@@ -61,7 +61,7 @@ export type DeliveryEnd =
   | "disconnect"
   | "leader-change";
 
-/** What a share group has done with a record. */
+/** The details of a missing record that a share group has read: its delivery count and its dead letter. */
 export interface QueueFacts {
   /** For `exhausted`: the limit, and how the delivery before the last one ended. */
   readonly limit?: { readonly count: number; readonly endedBy: DeliveryEnd | undefined };

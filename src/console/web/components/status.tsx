@@ -111,7 +111,7 @@ export function Dropped({ of, cause }: { of: Rated<GroupSummary>; cause: keyof D
   return count === undefined ? <Badge>Unknown</Badge> : <>{formatNumber(count)}</>;
 }
 
-/** What the numbers of dropped records cover, for the pages that show them. */
+/** The note beside the counts of dropped records, which explains their scope. */
 export function DroppedNote() {
   return (
     <p class="muted small">
